@@ -2,6 +2,10 @@
 #
 #   echo "token = '$(openssl rand -hex 16)'" | docker secret create penstock -
 #   PENSTOCK_WORKER_IMAGE=myapp docker stack deploy -c deploy/swarm.yaml penstock
+#
+# The dashboard has a login. After you have published port 8787, this command prints a link:
+#
+#   PENSTOCK_TOKEN=... penstock dashboard --dashboard HOST:8787
 version: "3.8"
 
 x-base: &base

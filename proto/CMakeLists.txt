@@ -39,6 +39,10 @@ if(abseil_is_installed)
   endif()
 endif()
 
+# Finds the user at the other end of a connection. It needs no gRPC, because the dashboard without a cluster uses it too.
+penstock_library(penstock_peer_user access/peer_user.cpp)
+target_link_libraries(penstock_peer_user PUBLIC absl::statusor PRIVATE absl::strings)
+
 find_package(nlohmann_json REQUIRED)
 penstock_library(penstock_transport access/access_file.cpp access/certificate.cpp access/credentials.cpp access/gate.cpp
   access/holder.cpp frame.cpp own_addresses.cpp link/access_watch.cpp link/guarded_server.cpp link/listener.cpp
@@ -46,7 +50,8 @@ penstock_library(penstock_transport access/access_file.cpp access/certificate.cp
   values/shared_bytes.cpp values/value_reader.cpp)
 target_link_libraries(penstock_transport
   PUBLIC penstock_proto penstock_runtime absl::cord absl::statusor spdlog::spdlog
-  PRIVATE absl::strings absl::synchronization fmt::fmt OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+  PRIVATE penstock_peer_user absl::strings absl::synchronization fmt::fmt OpenSSL::Crypto
+          $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 if(PENSTOCK_SHARED_BUILD)  # the preset dev sets it: see link/poller.cpp
   target_compile_definitions(penstock_transport PRIVATE PENSTOCK_SHARED_BUILD)
 endif()

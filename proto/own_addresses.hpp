@@ -21,7 +21,8 @@ std::vector<std::string> own_hosts();
 
 // Whether the host is this machine's loopback. It accepts IPv6 addresses with and without brackets.
 inline bool is_loopback(const std::string& host) {
-  return host == "localhost" || host == "::1" || host == "[::1]" || host.starts_with("127.");
+  return host == "localhost" || host == "::1" || host == "[::1]" || host.starts_with("127.") ||
+         host.starts_with("::ffff:127.") || host.starts_with("[::ffff:127.");
 }
 
 }  // namespace penstock::proto_address

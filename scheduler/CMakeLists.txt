@@ -6,11 +6,9 @@ add_subdirectory(dashboard)
 penstock_library(penstock_scheduler
   access/asio_ssl.cpp
   access/authority.cpp
-  access/dashboard_login.cpp
   access/folder.cpp
   access/folder_watcher.cpp
   access/https_proxy.cpp
-  access/tickets.cpp
   driver.cpp
   driver_actions.cpp
   driver_dashboard.cpp

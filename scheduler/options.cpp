@@ -44,7 +44,7 @@ ProgramOptions parse_options(int argc, const char* const* argv) {
                    "other users of this machine can read command lines"},
                   server.token);
   line.add_flag({"--allow-insecure", "", "PENSTOCK_ALLOW_INSECURE",
-                 "Listen on addresses that other machines can reach, even without --access or a token"},
+                 "Without --access or a token, admit all users and machines, also to the dashboard"},
                 server.allow_insecure);
 
   constexpr std::chrono::milliseconds kLeast{1};

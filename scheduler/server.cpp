@@ -12,9 +12,9 @@
 #include "proto/link/listener.hpp"
 #include "proto/own_addresses.hpp"
 #include "proto/random.hpp"
-#include "scheduler/access/dashboard_login.hpp"
 #include "scheduler/access/folder_watcher.hpp"
 #include "scheduler/access/https_proxy.hpp"
+#include "scheduler/dashboard/dashboard_login.hpp"
 #include "scheduler/dashboard/server.hpp"
 #include "scheduler/driver.hpp"
 #include "scheduler/log.hpp"
@@ -44,8 +44,8 @@ void warn_of_plain_text(const ServerOptions& options) {
   if (options.own_credentials.uses_tls()) return;
   if (!options.access.empty() && !options.token.empty()) {
     log().warn(
-        "a token is set besides --access. So the scheduler also accepts this token without TLS, and the dashboard has "
-        "no login. Remove PENSTOCK_TOKEN when all clients and workers have access files");
+        "a token is set besides --access. So the scheduler also accepts this token without TLS. Remove "
+        "PENSTOCK_TOKEN when all clients and workers have access files");
   } else if (options.access.empty() && !is_loopback(options.address)) {
     log().warn(
         "listening on {} without TLS, so others on this network can read all elements{}. The safe way is "
@@ -96,13 +96,16 @@ struct Server::Parts {
                           .port = options.dashboard_port,
                           .allowed_hosts = options.dashboard_allowed_hosts,
                           .allowed_hosts_option = options.dashboard_allowed_hosts_option};
-    const bool has_login = watcher && options.token.empty() && !is_loopback(options.dashboard_address);
-    if (has_login) {
+    const bool uses_https = watcher && !is_loopback(options.dashboard_address);
+    if (watcher || !options.token.empty() || !options.allow_insecure) {
+      logins.emplace(options.token, watcher ? std::optional(watcher->for_login()) : std::nullopt);
+      with.login = logins->for_dashboard(uses_https);
+    }
+    if (uses_https) {
       with.address = "127.0.0.1";
       with.port = 0;
       std::erase(with.allowed_hosts, "");
       if (with.allowed_hosts.empty()) with.allowed_hosts = {"*"};
-      with.login = logins.emplace(*watcher).for_dashboard();
     }
     with.profiles = &driver.profiles();
     with.dismiss = [this](const std::optional<StreamKey>& stream) { driver.dismiss(stream); };
@@ -114,7 +117,7 @@ struct Server::Parts {
     if (!started.ok()) return started.status();
     dashboard = *std::move(started);
     dashboard_url = dashboard->url();
-    return has_login ? start_https(options) : absl::OkStatus();
+    return uses_https ? start_https(options) : absl::OkStatus();
   }
 
   absl::Status start_https(const ServerOptions& options) {
@@ -133,15 +136,15 @@ struct Server::Parts {
   v1::Login log_in(const proto_access::Holder& holder) const {
     v1::Login login;
     login.set_dashboard(dashboard_url);
-    if (https) login.set_ticket(logins->link_ticket(holder));
+    if (logins) login.set_ticket(logins->link_ticket(holder));
     return login;
   }
 
   Driver driver;
   std::uint16_t port = 0;
   std::unique_ptr<AccessFolderWatcher> watcher;  // null without TLS
-  std::optional<DashboardLogin> logins;
-  std::unique_ptr<HttpsProxy> https;  // null without a login
+  std::optional<DashboardLogin> logins;          // none if the dashboard is open to everybody
+  std::unique_ptr<HttpsProxy> https;
   std::unique_ptr<proto_service::GuardedServer> server;
   std::shared_ptr<proto_channel::InProcessChannel> in_process;
   std::unique_ptr<Dashboard> dashboard;
@@ -186,7 +189,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
        .methods = methods_of(driver, [own = parts.get()](const auto& holder) { return own->log_in(holder); }),
        .dropped = [&driver] { driver.dropped_connection(); },
        .idle_timeout = options.idle_timeout,
-       .threads = std::clamp(std::thread::hardware_concurrency() / kCoresPerThread, 1U, kMostThreads)});
+       .threads = std::clamp(std::thread::hardware_concurrency() / kCoresPerThread, 1U, kMostThreads),
+       .allow_insecure = options.allow_insecure});
   if (!server.ok()) return server.status();
   parts->server = *std::move(server);
   proto_service::GuardedServer& guarded = *parts->server;

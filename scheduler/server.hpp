@@ -28,7 +28,7 @@ struct ServerOptions {
   std::string dashboard_address = "127.0.0.1";
   std::optional<std::uint16_t> dashboard_port;  // none: 8787, or the next free port
   std::string token;
-  bool allow_insecure = false;  // allows other machines to connect without a token
+  bool allow_insecure = false;  // without a secret, admits other users and other machines too
   std::chrono::milliseconds idle_timeout{
       proto_limits::kIdleTimeout};  // closes connections without a call after this time
   // Disconnects a peer if more bytes than this wait to be sent to it, because it has stopped reading.

@@ -9,9 +9,11 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
+#include "proto/access/token_text.hpp"
 #include "proto/profile/recordings.hpp"
 #include "runtime/monitor/element_samples.hpp"
 #include "runtime/monitor/watch.hpp"
+#include "scheduler/dashboard/dashboard_login.hpp"
 #include "scheduler/dashboard/profiles.hpp"
 #include "scheduler/dashboard/server.hpp"
 #include "scheduler/monitor/streams.hpp"
@@ -63,6 +65,7 @@ class Dashboard::State {
                                                .port = options.port,
                                                .allowed_hosts = options.allowed_hosts,
                                                .allowed_hosts_option = "DashboardOptions::allowed_hosts",
+                                               .login = login_.for_dashboard(),
                                                .profiles = &profiles_},
                                               [this] { return snapshot(); });
     if (!server.ok()) throw Error("Dashboard: " + std::string(server.status().message()));
@@ -130,6 +133,7 @@ class Dashboard::State {
   scheduler::Streams streams_ PENSTOCK_GUARDED_BY(mutex_);
   proto_profile::Recordings recordings_;
   scheduler::Profiles profiles_{[this](const scheduler::ProfileRequest& request) { record(request); }};
+  scheduler::DashboardLogin login_{proto_token::from_environment()};
   std::unique_ptr<scheduler::Dashboard> server_;
   std::thread thread_;
 };

@@ -39,7 +39,8 @@ endif()
 if(PENSTOCK_BUILD_CLUSTER)
   set_target_properties(penstock_plugin PROPERTIES EXPORT_NAME plugin)
   set_target_properties(penstock_plugin_host PROPERTIES EXPORT_NAME plugin_host)
-  penstock_install(dashboard penstock_profile penstock_scheduler_monitor penstock_dashboard penstock_stream_dashboard)
+  penstock_install(dashboard
+    penstock_peer_user penstock_profile penstock_scheduler_monitor penstock_dashboard penstock_stream_dashboard)
   penstock_install(cluster
     penstock_proto penstock_transport penstock_scheduler_core penstock_scheduler penstock_worker_core penstock_worker penstock_client_core
     penstock_client penstock penstock_penstock_pch penstock_plugin penstock_plugin_host penstock_command_line)

@@ -49,8 +49,8 @@ penstock_pkg_config(penstock-runtime penstock_runtime "Penstock's local streams"
   REQUIRES absl_status absl_statusor absl_inlined_vector absl_time CFLAGS ${cflags}
   LIBS -lpenstock_runtime -lpenstock_asio ${penstock_link_options} ${search_path} -pthread -ldl)
 penstock_pkg_config(penstock-dashboard penstock_stream_dashboard "Penstock's dashboard without a cluster"
-  REQUIRES penstock-runtime prometheus-cpp-core spdlog fmt
-  LIBS -lpenstock_stream_dashboard -lpenstock_dashboard -lpenstock_scheduler_monitor -lpenstock_profile)
+  REQUIRES penstock-runtime prometheus-cpp-core spdlog fmt libcrypto
+  LIBS -lpenstock_stream_dashboard -lpenstock_dashboard -lpenstock_scheduler_monitor -lpenstock_profile -lpenstock_peer_user)
 set(cluster_requires penstock-dashboard grpc++ protobuf absl_cord absl_synchronization libssl libcrypto)
 set(cluster_libs -lpenstock_client_core -lpenstock_scheduler -lpenstock_scheduler_core -lpenstock_worker -lpenstock_worker_core
                  -lpenstock_transport -lpenstock_proto)

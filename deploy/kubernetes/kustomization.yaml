@@ -2,6 +2,11 @@
 #
 #   kubectl -n default create secret generic penstock --from-file=token=<(openssl rand -hex 16 | tr -d '\n')
 #   kubectl apply -k deploy/kubernetes
+#
+# The dashboard has a login. These commands print a link, and make it work on your machine:
+#
+#   kubectl -n default exec deployment/penstock-scheduler -- penstock dashboard
+#   kubectl -n default port-forward service/penstock-scheduler 8787
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: default # also in the URL in scaled-workers.yaml

@@ -22,6 +22,8 @@ spec:
         format: prometheus
         valueLocation: penstock_workers_wanted
         targetValue: "1"
+        authMode: bearer
+      authenticationRef: {name: penstock-metrics}
   jobTargetRef:
     backoffLimit: 0
     template:
@@ -65,12 +67,11 @@ metadata:
 value: -1
 preemptionPolicy: Never
 ---
-# Lets KEDA read /metrics of a cluster with TLS. From version 2.18, it also needs ../kubernetes-tls/keda-authority.yaml.
+# Lets KEDA read /metrics.
 apiVersion: keda.sh/v1alpha1
 kind: TriggerAuthentication
 metadata:
   name: penstock-metrics
 spec:
   secretTargetRef:
-    - {parameter: token, name: penstock-scheduler, key: metrics.token}
-    - {parameter: ca, name: penstock-scheduler, key: authority.pem}
+    - {parameter: token, name: penstock, key: token}

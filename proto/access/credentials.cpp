@@ -22,8 +22,10 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/log.hpp"
 #include "proto/access/certificate.hpp"
+#include "proto/access/peer_user.hpp"
 #include "proto/address.hpp"
 #include "proto/link/channel.hpp"
+#include "proto/link/listener.hpp"
 #include "proto/link/token.hpp"
 
 namespace penstock::proto_access {
@@ -392,6 +394,11 @@ absl::StatusOr<Holder> Credentials::check_server(std::string_view chain, Role se
   if (has_revoked(*holder)) return absl::UnauthenticatedError(holder->in_words() + " was revoked");
   if (absl::Status dates = check_dates(*holder, wall_now(), "this machine"); !dates.ok()) return dates;
   return holder;
+}
+
+absl::Status Credentials::check_user_of_server(const grpc::ClientContext& call) const {
+  if (has_secret() || call.peer().starts_with("unix:")) return absl::OkStatus();
+  return proto_access::check_user_of_server(proto_service::peer_in_words(call.peer()));
 }
 
 void Credentials::show(grpc::ClientContext& context) const {

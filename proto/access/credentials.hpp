@@ -1,6 +1,7 @@
 // Lets a process prove that it belongs to a cluster, and check the servers to which it connects. Clients, workers and
 // the scheduler make their gRPC channels and servers from a Credentials object. A cluster uses a shared secret, the
-// *token*, or TLS with certificates from an *access file* (access_file.hpp), or no protection at all.
+// *token*, or TLS with certificates from an *access file* (access_file.hpp). Without them, a process
+// trusts only its own user (peer_user.hpp).
 //
 // An administrator may replace the access file while the process runs. If the new file is not usable, the process keeps
 // the *last usable* content, and can also hand that to its child processes.
@@ -44,6 +45,7 @@ class Credentials {
 
   bool uses_tls() const { return state_ != nullptr; }
   const std::string& token() const { return token_; }
+  bool has_secret() const { return uses_tls() || !token_.empty(); }
   Credentials without_token() const;
   // Returns the absolute path of the access file, or an empty string.
   std::string path() const;
@@ -77,6 +79,9 @@ class Credentials {
   std::shared_ptr<grpc::Channel> connect(const std::string& address, Role server = Role::kScheduler) const;
   // Checks the certificates of a server in the same way as connect().
   absl::StatusOr<Holder> check_server(std::string_view chain, Role server) const;
+  // Without a secret, checks that the server which has answered this call is not that of another user. Call it once for
+  // each connection, before you use the answer. The errors are those of check_user_of_server() in peer_user.hpp.
+  absl::Status check_user_of_server(const grpc::ClientContext& call) const;
   // Adds the token to a call, unless TLS is used. Call it for each call.
   void show(grpc::ClientContext& context) const;
   // Returns why the two sides do not trust each other, or an empty string if the call failed for another reason.

@@ -2,6 +2,8 @@
 // callers with a message that says why.
 #include "proto/access/gate.hpp"
 
+#include <grpc/grpc_security_constants.h>
+
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -15,9 +17,26 @@ namespace {
 constexpr std::size_t kMaxKnownChains = 1024;
 constexpr std::size_t kMaxChainBytes = 32 << 10;
 
+bool is_of_another_user(const grpc::AuthContext* peer) {
+  if (peer == nullptr) return false;
+  const auto kinds = peer->FindPropertyValues(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME);
+  return !kinds.empty() && kinds.front() == "local";
+}
+
 }  // namespace
 
+// These credentials change no byte of a connection, but its calls have the security type "local".
+std::shared_ptr<grpc::ServerCredentials> Gate::mark_for_other_users() {
+  return grpc::experimental::LocalServerCredentials(LOCAL_TCP);
+}
+
 absl::StatusOr<Caller> Gate::identify(const grpc::ServerContextBase& call) {
+  if (!own_.has_secret() && is_of_another_user(call.auth_context().get())) {
+    return absl::UnauthenticatedError(
+        "the cluster has no token or access folder, so it accepts only the user who has started it. Start a "
+        "scheduler of your own with another --port. To share a cluster, give all its processes the same "
+        "PENSTOCK_TOKEN");
+  }
   const std::string chain = own_.uses_tls() ? chain_of(call.auth_context().get()) : "";
   if (chain.empty()) {
     if (own_.uses_tls() && own_.token().empty()) {

@@ -31,8 +31,12 @@ class Gate {
  public:
   explicit Gate(Credentials own) : own_(std::move(own)) {}
 
-  // A caller with the token is an admin, and so is every caller if there is neither a token nor TLS. Errors:
-  // PERMISSION_DENIED for a revoked certificate, and otherwise UNAUTHENTICATED.
+  // Returns credentials that only mark a plain connection as that of another user. The gate refuses its calls, and need
+  // not ask the kernel for each of them.
+  static std::shared_ptr<grpc::ServerCredentials> mark_for_other_users();
+
+  // A caller with the token is an admin. If there is neither a token nor TLS, so is every caller without that mark.
+  // Errors: PERMISSION_DENIED for a revoked certificate, and otherwise UNAUTHENTICATED.
   absl::StatusOr<Caller> identify(const grpc::ServerContextBase& call);
   // Identifies a caller by the certificates of its call, with the same errors.
   absl::StatusOr<Caller> identify(const std::string& chain);

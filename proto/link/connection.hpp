@@ -76,6 +76,8 @@ class Connection final {
   // Returns the scheduler's certificates, or an empty string. Call it after the first message has arrived.
   std::string server_chain() const { return proto_access::chain_of(context_.auth_context().get()); }
 
+  const grpc::ClientContext& call() const { return context_; }
+
   // When the last message arrived.
   Clock::time_point heard() const { return Clock::time_point(Clock::duration(heard_.load(std::memory_order_relaxed))); }
 

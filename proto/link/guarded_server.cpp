@@ -89,6 +89,8 @@ absl::StatusOr<std::unique_ptr<GuardedServer>> GuardedServer::start(std::unique_
     if (!tls.ok()) return tls.status();
     listening.tls = acceptor_with(*std::move(tls));
   }
+  if (!made->options_.credentials.has_secret() && !made->options_.allow_insecure)
+    listening.other_users = acceptor_with(proto_access::Gate::mark_for_other_users());
   auto queue = builder.AddCompletionQueue();
   made->queue_ = queue.get();
   made->poller_ = std::make_shared<proto_link::Poller>(std::move(queue));

@@ -1,5 +1,6 @@
 // The gRPC server of the scheduler, and of workers that serve their stored values. It keeps strangers out: it accepts
-// only calls with the cluster's shared secret, the *token*, or with a certificate whose role allows them.
+// only calls with the cluster's shared secret, the *token*, or with a certificate whose role allows them. A server
+// without a secret accepts only its own user.
 //
 // The services that gRPC generates read the request before they call any code of ours. So an unknown client could make
 // the server store a message of the maximum size. This server checks the caller first, and reads nothing before that.
@@ -44,13 +45,14 @@ struct Method {
 using Methods = std::map<std::string, Method>;
 
 struct GuardedOptions {
-  proto_access::Credentials credentials;  // with neither a token nor TLS, all calls are allowed
+  proto_access::Credentials credentials;  // with neither a token nor TLS, only the user of this process may call
   Methods methods;
   std::function<void()> dropped = [] {};  // called for each connection or call that is refused or dropped
   // The time limit for the first call of a connection, and for the first message of a call.
   std::chrono::milliseconds idle_timeout = proto_limits::kIdleTimeout;
   std::chrono::milliseconds read_timeout = kReadTimeout;
   unsigned threads = 1;
+  bool allow_insecure = false;  // with neither a token nor TLS, everybody may call
 };
 
 // Owns the listener, the gRPC server and its poller. Calls are accepted and started on the poller's threads. Each

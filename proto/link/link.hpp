@@ -267,8 +267,10 @@ class Link final : private Connection::Owner {
   bool received(const std::shared_ptr<Connection>& connection, const grpc::ByteBuffer& message) override {
     if (!is_up_) {
       if (!proto_frame::decode(message, inbox_)) return false;
-      if (inbox_.batch.has_welcome()) welcome(connection, inbox_.batch.welcome());
-      return true;
+      if (!inbox_.batch.has_welcome()) return true;
+      if (!options_.channel) user_check_ = options_.credentials.check_user_of_server(connection->call());
+      if (user_check_.ok()) welcome(connection, inbox_.batch.welcome());
+      return user_check_.ok();
     }
     std::optional<Arrival> arrival = session_->take(message);
     if (!arrival || (arrival->batch && !proto_frame::decode(*std::move(arrival->batch), inbox_))) {
@@ -327,6 +329,10 @@ class Link final : private Connection::Owner {
 
   void ended(const grpc::Status& status, bool is_marked) override {
     const double random = std::uniform_real_distribution<>(0, 1)(random_);
+    if (const absl::Status user = std::exchange(user_check_, {}); !user.ok()) {
+      const std::string why(user.message());
+      return post(absl::IsPermissionDenied(user) ? distrusted(why, random) : Ended{Ending::kLost, why, random});
+    }
     const std::string distrust = refusals_.counts(status, is_marked) ? options_.credentials.distrust_in(status) : "";
     Ended end = distrust.empty() ? ended_of(status, is_marked, random) : distrusted(distrust, random);
     // A scheduler that has never heard of resumable sessions misses the hello.
@@ -366,6 +372,7 @@ class Link final : private Connection::Owner {
   // These belong to the threads of the poller. The link's thread uses them only while there is no connection.
   Inbox inbox_;
   Refusals refusals_;
+  absl::Status user_check_;  // an error if the scheduler may be that of another user
   bool is_garbled_ = false;  // a batch was unreadable, so the session cannot go on
   bool was_up_ = false;
   detail::WarningLimit distrust_warnings_{std::chrono::minutes(1)};

@@ -17,6 +17,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_replace.h"
+#include "proto/access/peer_user.hpp"
 #include "proto/warnings.hpp"
 
 namespace penstock::proto_service {
@@ -183,6 +184,13 @@ struct Listener::State {
     tcp::socket& socket = stranger->socket;
     std::error_code error;
     socket.set_option(tcp::no_delay(true), error);
+    auto* receiver = (stranger->uses_tls ? options.tls : options.plain).get();
+    if (options.other_users && !stranger->uses_tls) {
+      const absl::StatusOr<uid_t> user = proto_access::user_of_peer(socket.native_handle());
+      // A refusal would be final, but the owner's next connection may succeed.
+      if (absl::IsUnavailable(user.status())) return drop(*stranger, std::string(user.status().message()));
+      if (!user.ok() || *user != ::geteuid()) receiver = options.other_users.get();
+    }
     const int descriptor = ::fcntl(socket.native_handle(), F_DUPFD_CLOEXEC, 0);  // non-blocking, like ours
     if (descriptor < 0) return drop(*stranger, "no file descriptor is left");
     stranger->is_handed_over = true;
@@ -198,7 +206,7 @@ struct Listener::State {
     connection.listener_fd = acceptor.native_handle();
     connection.fd = descriptor;
     connection.read_buffer = grpc::ByteBuffer(&greeting, 1);
-    (stranger->uses_tls ? options.tls : options.plain)->HandleNewConnection(&connection);
+    receiver->HandleNewConnection(&connection);
   }
 
   Stranger* find(const tcp::endpoint& peer) {

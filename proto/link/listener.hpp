@@ -29,6 +29,8 @@ class Listener {
     std::function<void()> dropped = [] {};                            // for each dropped connection
     std::function<void()> tick = [] {};                               // once a second
     std::chrono::milliseconds patience = proto_limits::kIdleTimeout;  // how long a connection may stay a stranger
+    // If it is set, it gets the plain connections that do not come from the user of this process.
+    Acceptor other_users = nullptr;
   };
 
   // If there are more strangers, the oldest is dropped. Each uses up to two file descriptors.

@@ -16,7 +16,7 @@ CrashLoopDetector::CrashLoopDetector(const std::string& state_file, std::uint64_
   if (state_file.empty()) return;
   std::error_code ignored;
   const std::string path = std::filesystem::absolute(state_file + "-starts", ignored);
-  const int file = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
+  const int file = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
   if (file < 0) return;
   // A file of another size belongs to somebody else.
   if (const off_t size = ::lseek(file, 0, SEEK_END); size == 0 || size == kSize) {

@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -26,6 +27,9 @@ namespace {
 
 // These are the bytes of "Pens".
 constexpr std::uint64_t kApplicationId = 0x50656E73;
+
+// A state has elements that may be in no output, so only its user may read it.
+constexpr mode_t kPrivateMode = S_IRUSR | S_IWUSR;
 
 constexpr const char* kTables =
     "CREATE TABLE snapshot(number INTEGER, taken_at INTEGER, nodes INTEGER, checksum INTEGER, pieces INTEGER);"
@@ -62,6 +66,16 @@ void write_node(Statement& put, const FileNodeHeader& header, const NodeChanges&
   put.add_bytes(node.watermarks).add_bytes(node.recorded.bytes).add_bytes(node.state.bytes).run();
 }
 
+// Makes a state file private if all users can read it. A file that only a group can read stays so, because somebody has
+// chosen that. SQLite gives a new log the mode of its file.
+void hide_from_others(const std::string& path) {
+  for (const std::string& file : {path, path + "-wal"}) {
+    struct stat status {};
+    if (::stat(file.c_str(), &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH) != 0)
+      ::chmod(file.c_str(), status.st_mode & S_IRWXU);  // it fails for the file of another user
+  }
+}
+
 }  // namespace
 
 StateFile::Claim::~Claim() {
@@ -72,7 +86,7 @@ StateFile::Claim::~Claim() {
 // closing it would end the locks of a connection that this process has to the file.
 bool StateFile::Claim::take(const std::string& path) {
   if (file_ >= 0 && is_deleted(file_)) ::close(std::exchange(file_, -1));
-  if (file_ < 0) file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  if (file_ < 0) file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kPrivateMode);
   if (file_ < 0) throw DatabaseError(DatabaseError::Kind::kSystem, std::generic_category().message(errno));
   struct flock whole_file {};
   whole_file.l_type = F_WRLCK;
@@ -115,6 +129,7 @@ void StateFile::open() {
   database.roll_back();
   if (!is_new_ && application != kApplicationId) throw DatabaseError(DatabaseError::Kind::kForeign, "");
   if (!is_new_ && format == 0) throw DatabaseError(DatabaseError::Kind::kDamaged, "it has no format");
+  hide_from_others(path_);
   if (!is_new_) format_ = format;
   if (format <= kStateFormat) return;
   throw Error("the state file '" + shown_ + "' has format " + std::to_string(format) +
@@ -343,6 +358,7 @@ void StateFile::replace(const std::string& path, const std::function<void(const 
   if (std::filesystem::exists(path, error)) static_cast<void>(StateFile(path));
   std::filesystem::remove(partial, error);
   try {
+    DiskFile(partial, O_WRONLY | O_CREAT | O_EXCL, kPrivateMode).close();  // SQLite would let all users read it
     write(partial);
     DiskFile(partial, O_RDONLY).sync();
     // SQLite would apply the old log to the new file.

@@ -209,6 +209,16 @@ std::string AccessFolderWatcher::metrics_token() const {
   return metrics_token_;
 }
 
+LoginFolder AccessFolderWatcher::for_login() const {
+  const auto secret = [this] {
+    const auto own = credentials_.access();
+    return own->key + own->authority;
+  };
+  return {.secret = secret,
+          .has_revoked = [this](const proto_access::Holder& holder) { return credentials_.has_revoked(holder); },
+          .metrics_token = [this] { return metrics_token(); }};
+}
+
 std::vector<CertificateSnapshot> AccessFolderWatcher::certificates() const {
   const detail::MutexLock lock(mutex_);
   return certificates_;

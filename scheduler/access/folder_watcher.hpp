@@ -18,6 +18,7 @@
 #include "penstock/detail/warning_limit.hpp"
 #include "proto/access/credentials.hpp"
 #include "scheduler/access/folder.hpp"
+#include "scheduler/dashboard/dashboard_login.hpp"
 #include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
@@ -48,6 +49,8 @@ class AccessFolderWatcher {
   const proto_access::Credentials& credentials() const { return credentials_; }
   proto_access::Revoked revoked() const;
   std::string metrics_token() const;
+  // The watcher must outlive the result.
+  LoginFolder for_login() const;
   // Returns the certificate that expires first for each name and role, for the dashboard.
   std::vector<CertificateSnapshot> certificates() const;
 

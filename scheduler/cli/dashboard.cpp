@@ -1,5 +1,5 @@
 // Finds the dashboard of a cluster for the program `penstock`, and sends requests to it. With TLS, it first logs in at
-// the scheduler, which gives it a ticket for these requests.
+// the scheduler, which gives it a ticket for these requests. Otherwise it shows the key of PENSTOCK_TOKEN, if that is set.
 #include "scheduler/cli/dashboard.hpp"
 
 #include <grpcpp/grpcpp.h>
@@ -12,11 +12,12 @@
 
 #include "absl/strings/match.h"
 #include "cluster.grpc.pb.h"
+#include "proto/access/token_text.hpp"
 #include "proto/address.hpp"
 #include "proto/own_addresses.hpp"
 #include "scheduler/access/folder.hpp"
-#include "scheduler/access/tickets.hpp"
 #include "scheduler/cli/http.hpp"
+#include "scheduler/dashboard/tickets.hpp"
 
 namespace penstock::cli {
 namespace {
@@ -57,8 +58,7 @@ Dashboard::Dashboard(Options options)
   if (options_.address.empty()) log_in();
 }
 
-// Asks the scheduler for a ticket. It also sets the dashboard's address, unless the user has given one. The ticket is
-// empty if the dashboard needs no login.
+// Asks the scheduler for a ticket. It also sets the dashboard's address, unless the user has given one.
 void Dashboard::log_in() {
   check(credentials_.refresh());
   const std::string given = credentials_.current_address(options_.scheduler);
@@ -78,17 +78,18 @@ void Dashboard::log_in() {
   ticket_ = login.ticket();
   logged_in_ = std::chrono::steady_clock::now();
   if (options_.address.empty()) address_ = login.dashboard();
-  if (ticket_.empty() && options_.address.empty() && is_on_loopback(address_) && !is_this_machine(*scheduler)) {
+  const bool uses_https = login.dashboard().starts_with("https://");
+  if (!uses_https && options_.address.empty() && is_on_loopback(address_) && !is_this_machine(*scheduler)) {
     throw std::runtime_error("the dashboard of the scheduler at " + *scheduler +
                              " listens only on its own machine. Start the scheduler with --dashboard-address 0.0.0.0");
   }
-  if (ticket_.empty()) return;
+  if (!uses_https) return;
   // With --scheduler, the user may reach the machine under another name than the one that the scheduler tells. So the
   // dashboard's address gets the user's name for the host.
   if (options_.address.empty() && !options_.scheduler.empty()) {
     address_ = "https://" + scheduler->substr(0, scheduler->rfind(':')) + address_.substr(address_.rfind(':'));
   }
-  // page_of() adds "http://", but a ticket must never travel without TLS.
+  // page_of() adds "http://", but the ticket of such a dashboard must never travel without TLS.
   if (!absl::StrContains(address_, "://")) address_ = page_of(address_).replace(0, 4, "https");
   if (!absl::StartsWithIgnoreCase(address_, "https://")) {
     throw std::runtime_error("--dashboard: this dashboard needs a login, so its address must begin with https://");
@@ -96,7 +97,10 @@ void Dashboard::log_in() {
 }
 
 nlohmann::json Dashboard::ask(const std::string& path, const std::string& method) {
-  if (!credentials_.uses_tls()) return cli::ask(address_, path, {}, method);
+  if (!credentials_.uses_tls()) {
+    const std::string token = proto_token::from_environment();
+    return cli::ask(address_, path, {.ticket = token.empty() ? "" : scheduler::dashboard_key(token)}, method);
+  }
   const auto with_ticket = [&] {
     return cli::ask(address_, path, {credentials_.access()->authority, ticket_}, method);
   };
@@ -112,9 +116,9 @@ nlohmann::json Dashboard::ask(const std::string& path, const std::string& method
 
 std::string Dashboard::link() {
   if (credentials_.uses_tls() && !options_.address.empty()) log_in();
-  if (!ticket_.empty()) return page_of(address_) + "login?ticket=" + ticket_;
-  if (!credentials_.uses_tls()) ask("/api/v2/overview");  // This request throws if the link would not work.
-  return page_of(address_);
+  // The owner gets a login link too, because the browser may run on another machine, or outside of a container.
+  const std::string ticket = credentials_.uses_tls() ? ticket_ : ask("/api/v2/ticket").value("ticket", "");
+  return page_of(address_) + (ticket.empty() ? "" : "login?ticket=" + ticket);
 }
 
 }  // namespace penstock::cli

@@ -19,7 +19,7 @@ class Dashboard {
     // The dashboard's address. If it is empty, the scheduler tells it at the login. Without a login, the default is
     // 127.0.0.1:8787.
     std::string address;
-    std::string access;     // This is an access file or folder. If it is empty, there is no login.
+    std::string access;     // This is an access file or folder. If it is empty, PENSTOCK_TOKEN is used.
     std::string scheduler;  // If it is empty, the address in the access file is used.
   };
 
@@ -27,7 +27,7 @@ class Dashboard {
 
   // Sends a request for a path such as "/api/v2/overview", and returns the answer.
   nlohmann::json ask(const std::string& path, const std::string& method = "GET");
-  // Returns a link for a browser, with a ticket if the dashboard needs a login.
+  // Returns a link for a browser, with a ticket unless the dashboard is open to everybody.
   std::string link();
 
  private:

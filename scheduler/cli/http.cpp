@@ -94,7 +94,7 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path, const 
   if (url.is_https && connection.error().empty() && !connection.start_tls(secrets.authority)) {
     throw std::runtime_error("cannot use https with " + where + ": " + connection.error());
   }
-  const bool has_ticket = url.is_https && !secrets.ticket.empty();
+  const bool has_ticket = !secrets.ticket.empty();
   connection.write(fmt::format("{} {}{} HTTP/1.1\r\nHost: {}\r\n{}Connection: close\r\n\r\n", method, url.path, path,
                                url.authority, has_ticket ? "Authorization: Bearer " + secrets.ticket + "\r\n" : ""));
   const Answer answer = read_answer(connection);
@@ -110,8 +110,14 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path, const 
   const bool is_refusal = (answer.status >= 400 && answer.status <= 403) || answer.status == 409;
   if (is_refusal && value.contains("error") && value["error"].is_string()) {
     const std::string text = "the server at " + where + " refused the request: " + value["error"].get<std::string>();
-    if (answer.status <= 401) {
-      throw LoginNeeded("the dashboard at " + where + " uses https and needs a login. Add --access client.json");
+    if (answer.status <= 401 && text.find("--access") != std::string::npos) {
+      throw LoginNeeded("the dashboard at " + where + (url.is_https || answer.status == 400 ? " uses https and" : "") +
+                        " needs a login. Add --access client.json");
+    }
+    if (answer.status == 401) {
+      throw LoginNeeded("the dashboard at " + where +
+                        " admits only its own user, and those who have its token. Run this command as that user, set "
+                        "PENSTOCK_TOKEN to the token, or name your own dashboard with --dashboard HOST:PORT");
     }
     throw std::runtime_error(text);
   }

@@ -7,10 +7,9 @@
 
 namespace penstock::cli {
 
-// Both are used only with https.
 struct Secrets {
-  std::string authority;  // that has issued the scheduler's certificate; others must be trusted by the system
-  std::string ticket;
+  std::string authority;  // for https: it has issued the scheduler's certificate; the system must trust others
+  std::string ticket;     // sent as a bearer token
 };
 
 struct LoginNeeded : std::runtime_error {

@@ -24,6 +24,7 @@ penstock_library(penstock_dashboard
   ${CMAKE_CURRENT_BINARY_DIR}/assets.cpp
   allowed_hosts.cpp
   copies.cpp
+  dashboard_login.cpp
   elements_json.cpp
   ended_json.cpp
   errors_json.cpp
@@ -36,9 +37,10 @@ penstock_library(penstock_dashboard
   router.cpp
   server.cpp
   streams_json.cpp
+  tickets.cpp
   traffic.cpp)
 penstock_use_boost(penstock_dashboard)
 target_link_libraries(penstock_dashboard
   PUBLIC penstock_scheduler_monitor absl::status absl::statusor
-  PRIVATE penstock_runtime penstock_asio fmt::fmt prometheus-cpp::core spdlog::spdlog
-          absl::strings $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+  PRIVATE penstock_runtime penstock_asio penstock_peer_user fmt::fmt prometheus-cpp::core spdlog::spdlog
+          OpenSSL::Crypto absl::strings $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)

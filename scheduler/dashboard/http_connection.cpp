@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "proto/access/peer_user.hpp"
 #include "scheduler/log.hpp"
 
 namespace penstock::scheduler {
@@ -31,10 +32,10 @@ const char* exceeded_limit(const HttpMessage& request) {
   return has_long_field ? "a field is too long" : nullptr;
 }
 
-HttpResponse response_to(const HttpMessage& request, Router& router) {
+HttpResponse response_to(const HttpMessage& request, bool is_from_owner, Router& router) {
   try {
     return router.respond({request.method, request.target, request.field("If-None-Match"), request.field("Host"),
-                           request.field("Cookie"), request.field("Authorization")});
+                           request.field("Cookie"), request.field("Authorization"), is_from_owner});
   } catch (const std::exception& error) {
     log().error("dashboard: {} failed: {}", request.target.substr(0, request.target.find('?')), error.what());
     return {500, "Internal Server Error", {{"Content-Type", "text/plain"}}, "failed\n"};
@@ -48,6 +49,7 @@ HttpConnection::HttpConnection(asio::ip::tcp::socket socket, std::uint64_t numbe
       timer_(socket_.get_executor()),
       number_(number),
       shared_(shared),
+      is_from_owner_(proto_access::is_from_owner(socket_.native_handle())),
       parser_(HttpParser::Kind::kRequests, {.header_bytes = kMaxHeader, .body_bytes = kMaxBody}) {}
 
 void HttpConnection::start() {
@@ -92,7 +94,7 @@ void HttpConnection::read() {
 }
 
 void HttpConnection::answer(const HttpMessage& request) {
-  HttpResponse response = response_to(request, *shared_.router);
+  HttpResponse response = response_to(request, is_from_owner_, *shared_.router);
   shared_.traffic->answered(number_, response.status);
   // After an error, nothing more is read from the client.
   const bool is_last =

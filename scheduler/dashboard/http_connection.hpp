@@ -46,6 +46,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   asio::steady_timer timer_;
   const std::uint64_t number_;
   const Shared shared_;
+  const bool is_from_owner_;
   HttpParser parser_;
   std::array<char, kReadBytes> received_{};
   std::string head_;  // of the answer that is being sent

@@ -1,6 +1,6 @@
-// A dashboard that other machines can reach may require a login. The user opens a link with a ticket that works once,
-// and the browser gets a cookie for it. This file is the interface between the dashboard's router, which handles these
-// requests, and scheduler/access/dashboard_login.hpp, which makes and checks the tickets.
+// Everybody except the user who runs a dashboard needs a login. They open a link with a ticket that works once, and the
+// browser gets a cookie for it. This file is the interface between the dashboard's router, which handles these
+// requests, and dashboard_login.hpp, which makes and checks the tickets.
 #pragma once
 
 #include <chrono>
@@ -26,6 +26,12 @@ struct Login {
   // Returns whether the bearer token in the header Authorization allows a request for this path. Programs log in so.
   std::function<bool(std::string_view token, std::string_view path)> accepts_bearer;
   std::chrono::seconds cookie_lifetime = std::chrono::hours(12);
+  // Returns the ticket for a new login link, if the owner asks or the bearer token is the cluster's token.
+  std::function<std::optional<std::string>(bool is_owner, std::string_view token)> ticket_for = {};
+  // Tells a refused user how to log in.
+  std::string advice = {};
+  // Requests come through the scheduler's proxy for https. They all have the owner's user, so the owner logs in too.
+  bool is_behind_https = false;
 };
 
 }  // namespace penstock::scheduler

@@ -23,6 +23,7 @@ constexpr char kHtml[] = "text/html; charset=utf-8";
 constexpr char kJson[] = "application/json";
 constexpr std::string_view kEnded = "/api/v2/ended";
 constexpr std::string_view kProfiles = "/api/v2/profiles/";
+constexpr std::string_view kTicket = "/api/v2/ticket";
 
 absl::string_view absl_view(std::string_view text) { return {text.data(), text.size()}; }
 
@@ -99,11 +100,23 @@ HttpResponse asset(std::string_view name, std::string_view if_none_match) {
   return out;
 }
 
-HttpResponse login_needed(std::string_view path, const std::string& why) {
-  HttpResponse out =
-      refusal(path, 401, "Unauthorized", why + " `penstock dashboard --access FILE` prints a login link.");
+HttpResponse login_needed(const Login& login, std::string_view path, const std::string& why) {
+  HttpResponse out = refusal(path, 401, "Unauthorized", why + " " + login.advice);
   out.fields.emplace_back("WWW-Authenticate", "Bearer realm=\"penstock\"");
   return out;
+}
+
+bool is_owner(const Login& login, const HttpRequest& request) {
+  return request.is_from_owner && !login.is_behind_https;
+}
+
+// Returns the bearer token, or an empty text.
+std::string_view bearer_of(const HttpRequest& request) {
+  constexpr absl::string_view kBearer = "Bearer ";
+  const absl::string_view given = absl_view(request.authorization);
+  if (!absl::StartsWithIgnoreCase(given, kBearer)) return {};
+  const absl::string_view token = absl::StripAsciiWhitespace(given.substr(kBearer.size()));
+  return {token.data(), token.size()};
 }
 
 bool has_cookie(const Login& login, const HttpRequest& request) {
@@ -121,14 +134,15 @@ HttpResponse log_in(const Login& login, std::string_view query, const HttpReques
   const std::string_view ticket = query.starts_with(kName) ? query.substr(kName.size()) : "";
   // Programs that check links use HEAD, which must not use the link up.
   const auto cookie = request.method == "GET" ? login.cookie_for(ticket) : std::nullopt;
-  if (!cookie && !login.accepts_bearer(ticket, "/login") && !has_cookie(login, request)) {
-    return login_needed("/login", "This link is not valid any more. A link works once, within five minutes.");
+  if (!cookie && !is_owner(login, request) && !login.accepts_bearer(ticket, "/login") && !has_cookie(login, request)) {
+    return login_needed(login, "/login", "This link is not valid any more. A link works once, within five minutes.");
   }
   HttpResponse out = moved("./");
-  if (cookie) {
+  // The owner needs no cookie, which the browser would also send to the servers of other users on this machine.
+  if (cookie && !is_owner(login, request)) {
     out.fields.emplace_back("Set-Cookie",
-                            absl::StrCat(login.cookie_name, "=", *cookie,
-                                         "; Secure; HttpOnly; SameSite=Lax; Max-Age=", login.cookie_lifetime.count()));
+                            absl::StrCat(login.cookie_name, "=", *cookie, login.is_behind_https ? "; Secure" : "",
+                                         "; HttpOnly; SameSite=Lax; Max-Age=", login.cookie_lifetime.count()));
   }
   out.fields.emplace_back("Cache-Control", "no-store");
   return out;
@@ -136,12 +150,17 @@ HttpResponse log_in(const Login& login, std::string_view query, const HttpReques
 
 bool may_read(const Login& login, std::string_view path, const HttpRequest& request) {
   if (path == "/health" || path == "/ready" || path == "/favicon.ico" || path.starts_with("/assets/")) return true;
-  constexpr absl::string_view kBearer = "Bearer ";
-  if (const absl::string_view given = absl_view(request.authorization); absl::StartsWithIgnoreCase(given, kBearer)) {
-    const absl::string_view token = absl::StripAsciiWhitespace(given.substr(kBearer.size()));
-    if (login.accepts_bearer({token.data(), token.size()}, path)) return true;
-  }
-  return has_cookie(login, request);
+  const std::string_view token = bearer_of(request);
+  return is_owner(login, request) || (!token.empty() && login.accepts_bearer(token, path)) ||
+         has_cookie(login, request);
+}
+
+// A cookie or a ticket gets no further ticket, because then a login would never end.
+HttpResponse new_ticket(const std::optional<Login>& login, const HttpRequest& request) {
+  const std::optional<std::string> ticket =
+      login ? login->ticket_for(is_owner(*login, request), bearer_of(request)) : "";
+  if (!ticket) return login_needed(*login, kTicket, "This request may not create a login link.");
+  return live(kJson, absl::StrCat("{\"ticket\":\"", *ticket, "\"}\n"));
 }
 
 // Pages may load scripts, styles and data only from this server, and no other page may embed them in a frame.
@@ -201,7 +220,9 @@ HttpResponse Router::respond(const HttpRequest& request) {
   } else if (login_ && path == "/login") {
     out = log_in(*login_, query, request);
   } else if (login_ && !may_read(*login_, path, request)) {
-    out = login_needed(path, "This dashboard needs a login.");
+    out = login_needed(*login_, path, "This dashboard needs a login.");
+  } else if (path == kTicket) {
+    out = new_ticket(login_, request);
   } else {
     out = route(path, query, request);
   }

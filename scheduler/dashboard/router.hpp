@@ -11,8 +11,10 @@
 //   DELETE /api/v2/ended/ID   dismisses a stream that has failed or was lost; without /ID, all of them
 //   GET and PUT /api/v2/profiles/ID   profiles.hpp
 //   GET /login?ticket=... with a Login: sets a cookie, and redirects to the pages; works once
+//   GET /api/v2/ticket    {"ticket": "..."} for such a link, which is empty without a Login
 //
-// With a Login, everything except /health and /assets/ needs its cookie or a bearer token, and otherwise gets 401.
+// With a Login, everything except /health, /ready and /assets/ gets 401, unless the request comes from the owner, or
+// has the Login's cookie or a bearer token.
 //
 // HEAD gives the same answer without the body. Other methods get 405, and other paths 404. Errors are JSON ({"error":
 // "..."}) for paths below /api/, and a page for others. A host that is not allowed gets 403, except from /health.
@@ -47,6 +49,7 @@ struct HttpRequest {
   std::string_view host = {};      // the same
   std::string_view cookie = {};
   std::string_view authorization = {};
+  bool is_from_owner = false;  // the connection comes from the user of this process
 };
 
 struct HttpResponse {

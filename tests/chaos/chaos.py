@@ -187,6 +187,7 @@ def keep_logs(cluster):
 
 def disturb_streams(build, seconds, kinds):
     with Cluster(build) as cluster, small_disk(cluster.folder.name):
+        cluster.login = {"Authorization": "Bearer " + os.environ["PENSTOCK_TOKEN"]}
         cluster.demo_bin = cluster.build / "tests/chaos/chaos_pipelines"
         faults = Faults(cluster, free_port(), kinds)
         client = cluster.start("client", [cluster.demo_bin, faults.relay.address if faults.relay else cluster.address, seconds])

@@ -7,7 +7,7 @@ import urllib.request
 import yaml
 
 from engine import BRIDGE, SOURCE, main, run, stop, wait_for_machines
-from tls_test import get, penstock
+from tls_test import Machine, get, penstock
 
 
 def kubernetes_objects(folder="kubernetes"):
@@ -85,6 +85,11 @@ def kubernetes_settings_make_a_cluster(cluster):
     fields = trigger["metadata"]
     assert (trigger["type"], fields["format"], fields["targetValue"]) == ("metrics-api", "prometheus", "1")
     assert fields["url"].endswith("/metrics") and fields["valueLocation"] == "penstock_workers_wanted"
+    login = objects["TriggerAuthentication", trigger["authenticationRef"]["name"]]["spec"]
+    secret = container_of(scheduler)["env"][0]["valueFrom"]["secretKeyRef"]
+    assert fields["authMode"] == "bearer" and login["secretTargetRef"] == [{"parameter": "token", **secret}]
+    keda = f"nsenter --net=/run/netns/{Machine(cluster, 11).name} curl --silent --noproxy '*' {fields['url']}"
+    assert "needs a login" in run(keda) and "penstock_workers_wanted" in run(keda + " -H 'Authorization: Bearer the secret'")
     cluster.dashboard = fields["url"].removesuffix("/metrics")
     start_pod(objects["Deployment", "penstock-worker"]["spec"], cluster.worker_bin, "--app", cluster.app)
     stream = cluster.stream()

@@ -110,6 +110,7 @@ class Cluster:
         self.build = pathlib.Path(build).resolve()
         self.folder = tempfile.TemporaryDirectory()
         self.started = []
+        self.login = {}  # the header fields for a dashboard on another machine
         self.scheduler_bin = self.build / "scheduler/penstock-scheduler"
         self.worker_bin = self.build / "worker/penstock-worker"
         self.demo_bin = self.build / "examples/demo/penstock-demo"
@@ -154,7 +155,8 @@ class Cluster:
                                    "--wait-for-workers", workers, *options, path], env)
 
     def status(self):
-        with urllib.request.urlopen(self.dashboard + "/api/v1/status", timeout=DEADLINE) as answer:
+        request = urllib.request.Request(self.dashboard + "/api/v1/status", headers=self.login)
+        with urllib.request.urlopen(request, timeout=DEADLINE) as answer:
             return json.load(answer)
 
     def wait_for_workers(self, count):

@@ -180,9 +180,8 @@ scheduler() { "${compose[@]}" ps -q scheduler; }
 
 # dashboard PATH EXPRESSION: evaluates a jq expression on the answer.
 dashboard() {
-  fetch "$scheme://$(docker port "$scheduler" 8787/tcp | sed -n 1p)$1" | jq "$2"
+  fetch "https://$(docker port "$scheduler" 8787/tcp | sed -n 1p)$1" | jq "$2"
 }
-scheme=https
 fetch() {
   curl --silent --fail --noproxy '*' --max-time 3 --cacert "$scratch/authority.pem" -b "$scratch/cookies" -c "$scratch/cookies" "$1"
 }
@@ -289,8 +288,11 @@ until_true 60 "and it is healthy" is_healthy "$scheduler"
 say "adding a token"
 export PENSTOCK_TOKEN=secret
 quietly 120 "${compose[@]}" up -d --no-build --no-deps scheduler
-scheduler=$(scheduler) scheme=http
-until_true 60 "the workers are back, and the dashboard needs no login" has_workers $((workers + 1))
+scheduler=$(scheduler)
+until_true 60 "the workers are back" has_workers $((workers + 1))
+rm "$scratch/cookies"
+! dashboard /api/v1/status . || fail "the dashboard needs no login beside a token"
+log_in
 dashboard /api/v1/status .workers >/dev/null
 quietly 120 "${compose[@]}" run --rm -T --no-deps -e PENSTOCK_ACCESS= demo --no-single /etc/passwd
 say "passed"

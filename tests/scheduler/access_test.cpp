@@ -11,7 +11,7 @@
 
 #include "proto/descriptors.hpp"
 #include "proto/link/listener.hpp"
-#include "scheduler/access/tickets.hpp"
+#include "scheduler/dashboard/tickets.hpp"
 #include "tests/scheduler/secure_cluster.hpp"
 #include "tests/support/deadline.hpp"
 #include "tests/support/silent_peer.hpp"

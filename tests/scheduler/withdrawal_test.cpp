@@ -13,7 +13,7 @@
 #include "proto/access/certificate.hpp"
 #include "proto/access/openssl.hpp"
 #include "proto/link/renewal.hpp"
-#include "scheduler/access/dashboard_login.hpp"
+#include "scheduler/dashboard/dashboard_login.hpp"
 #include "scheduler/dashboard/router.hpp"
 #include "tests/scheduler/secure_cluster.hpp"
 #include "tests/support/deadline.hpp"
@@ -317,7 +317,7 @@ class LoginLinks : public Withdrawal {
   }
   void restart() {
     router_.emplace([] { return Snapshot(); }, [] { return HttpCounters(); }, 0s, AllowedHosts(),
-                    logins_.emplace(*watcher_).for_dashboard());
+                    logins_.emplace("", watcher_->for_login()).for_dashboard(true));
   }
   std::string new_ticket() const { return logins_->link_ticket(credentials_of("client").access()->holder); }
   HttpResponse open(const std::string& ticket, const char* method = "GET", const std::string& cookie = "") {

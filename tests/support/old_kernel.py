@@ -29,25 +29,32 @@ def rule(error, *conditions):
     return instructions
 
 
-def main():
-    call = {name: (NUMBER, IF_EQUAL, number) for name, number in CALLS[platform.machine()].items()}
-    instructions = [
-        *rule(errno.ENOSYS, (NUMBER, IF_AT_LEAST, FIRST_NEW_CALL)),
-        *rule(errno.EINVAL, call["fcntl"], (ARGUMENTS[1], IF_EQUAL, F_ADD_SEALS), (ARGUMENTS[2], IF_ANY_BIT, F_SEAL_FUTURE_WRITE)),
-        *rule(errno.EINVAL, call["waitid"], (ARGUMENTS[0], IF_EQUAL, P_PIDFD)),
-        *rule(errno.EINVAL, call["memfd_create"], (ARGUMENTS[1], IF_ANY_BIT, MFD_EXEC_FLAGS)),
-        (RETURN, 0, 0, ALLOW)]
+def install(rules):
+    instructions = [*rules, (RETURN, 0, 0, ALLOW)]
     code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *each) for each in instructions))
     libc = ctypes.CDLL(None, use_errno=True)
     libc.prctl(PR_SET_NO_NEW_PRIVS, *map(ctypes.c_ulong, (1, 0, 0, 0)))
     if libc.prctl(PR_SET_SECCOMP, ctypes.c_ulong(SECCOMP_MODE_FILTER), struct.pack("HP", len(instructions), ctypes.addressof(code))) != 0:
         sys.exit(f"cannot install a seccomp filter: {os.strerror(ctypes.get_errno())}")
-    pidfd_open = 434
-    assert libc.syscall(pidfd_open, os.getpid(), 0) == -1 and ctypes.get_errno() == errno.ENOSYS
+
+
+def become_command():
     # Python ignores these signals, and the command would inherit that.
     for number in signal.SIGPIPE, signal.SIGXFSZ:
         signal.signal(number, signal.SIG_DFL)
     os.execvp(sys.argv[1], sys.argv[1:])
+
+
+def main():
+    call = {name: (NUMBER, IF_EQUAL, number) for name, number in CALLS[platform.machine()].items()}
+    install([
+        *rule(errno.ENOSYS, (NUMBER, IF_AT_LEAST, FIRST_NEW_CALL)),
+        *rule(errno.EINVAL, call["fcntl"], (ARGUMENTS[1], IF_EQUAL, F_ADD_SEALS), (ARGUMENTS[2], IF_ANY_BIT, F_SEAL_FUTURE_WRITE)),
+        *rule(errno.EINVAL, call["waitid"], (ARGUMENTS[0], IF_EQUAL, P_PIDFD)),
+        *rule(errno.EINVAL, call["memfd_create"], (ARGUMENTS[1], IF_ANY_BIT, MFD_EXEC_FLAGS))])
+    pidfd_open = 434
+    assert ctypes.CDLL(None, use_errno=True).syscall(pidfd_open, os.getpid(), 0) == -1 and ctypes.get_errno() == errno.ENOSYS
+    become_command()
 
 
 if __name__ == "__main__":

@@ -127,7 +127,8 @@ class Launcher::Thread {
     context.set_deadline(std::chrono::system_clock::now() + kOrdersTimeout);
     worker_.credentials.show(context);
     v1::LauncherOrders orders;
-    if (const grpc::Status status = stub_->LaunchWorkers(&context, message, &orders); !status.ok()) {
+    const grpc::Status status = stub_.checked(context, stub_->LaunchWorkers(&context, message, &orders));
+    if (!status.ok()) {
       unanswered(context, status);
       return fleet::Unanswered{};
     }

@@ -138,7 +138,7 @@ void ProgramHost::report() {
     options_.worker.credentials.show(context);
     reporting_ = &context;
     lock.unlock();
-    const grpc::Status status = stub->HostPrograms(&context, report, &orders);
+    const grpc::Status status = stub.checked(context, stub->HostPrograms(&context, report, &orders));
     const bool has_new_file = !status.ok() && stub.disconnect();
     lock.lock();
     reporting_ = nullptr;

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <memory>
+#include <string>
 
 #include "cluster.grpc.pb.h"
 #include "proto/link/refusals.hpp"
@@ -35,17 +36,30 @@ class SchedulerStub {
       looked_ = now;
       if (now - connected_ >= std::chrono::minutes(1) || current_access() != used_) stub_.reset();
     }
+    // gRPC would reconnect unnoticed, perhaps to the scheduler of another user.
+    if (stub_ && !worker_.credentials.has_secret() && channel_->GetState(false) != GRPC_CHANNEL_READY) stub_.reset();
     if (stub_) return stub_.get();
     connected_ = looked_ = now;
     used_ = current_access();
-    stub_ = v1::Cluster::NewStub(worker_.credentials.connect(worker_.settings.scheduler));
+    is_user_checked_ = false;
+    channel_ = worker_.credentials.connect(worker_.settings.scheduler);
+    stub_ = v1::Cluster::NewStub(channel_);
     return stub_.get();
+  }
+
+  // Returns the status of a call, or an error if the scheduler of another user may have answered it.
+  grpc::Status checked(const grpc::ClientContext& call, const grpc::Status& status) {
+    if (!status.ok() || is_user_checked_) return status;
+    const absl::Status user = worker_.credentials.check_user_of_server(call);
+    is_user_checked_ = user.ok();
+    return {static_cast<grpc::StatusCode>(user.code()), std::string(user.message())};
   }
 
   // Call it after a failure, because gRPC would delay a reconnect on the old channel. Returns whether the access file
   // has changed since the connection began. Then the failure says nothing about the next call.
   bool disconnect() {
     stub_.reset();
+    channel_.reset();
     return current_access() != used_;
   }
 
@@ -68,7 +82,9 @@ class SchedulerStub {
   }
 
   const SupervisorOptions& worker_;
+  std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<v1::Cluster::Stub> stub_;
+  bool is_user_checked_ = false;
   // The connection was made with this content of the access file. It is null without TLS.
   std::shared_ptr<const proto_access::Access> used_;
   proto_link::Refusals refusals_;

@@ -389,7 +389,8 @@ void Supervisor::check_init(Life& life) {
 }
 
 bool Supervisor::is_distrusted(const Life& life) const {
-  return options_.credentials.uses_tls() && life.own_exit_code() == kExitDistrusted && life.black_box.running().empty();
+  const bool may_distrust = options_.credentials.uses_tls() || life.black_box.opened();
+  return may_distrust && life.own_exit_code() == kExitDistrusted && life.black_box.running().empty();
 }
 
 // Returns whether to report the end of the child. If it was asked to stop, the scheduler knows, unless it was killed.

@@ -15,6 +15,7 @@
 #include "proto/limits.hpp"
 #include "proto/link/guarded_server.hpp"
 #include "proto/link/listener.hpp"
+#include "proto/own_addresses.hpp"
 #include "worker/log.hpp"
 
 namespace penstock::worker {
@@ -103,9 +104,12 @@ absl::StatusOr<std::unique_ptr<ValueServer>> ValueServer::start(std::shared_ptr<
   const std::uint16_t port = (*listener)->port();
   const auto read = [values](proto_service::AcceptedPtr call) { (new ReadCall(std::move(call), *values))->start(); };
   const proto_service::Method method{{proto_access::Role::kClient, proto_access::Role::kWorker}, "read values", read};
-  auto server = proto_service::GuardedServer::start(
-      *std::move(listener),
-      {.credentials = credentials, .methods = {{"/penstock.v1.Values/Read", method}}, .read_timeout = read_timeout});
+  // Without a secret, only a scheduler with --allow-insecure has workers at other addresses than loopback.
+  auto server =
+      proto_service::GuardedServer::start(*std::move(listener), {.credentials = credentials,
+                                                                 .methods = {{"/penstock.v1.Values/Read", method}},
+                                                                 .read_timeout = read_timeout,
+                                                                 .allow_insecure = !proto_address::is_loopback(host)});
   if (!server.ok()) return server.status();
   values->open();
   return std::unique_ptr<ValueServer>(new ValueServer(*std::move(server), absl::StrCat(host, ":", port)));

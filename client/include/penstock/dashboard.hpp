@@ -3,6 +3,9 @@
 // It is for programs without a cluster. The scheduler of a cluster shows the distributed streams of all its clients on
 // the same pages, without this class.
 //
+// Only the user who runs the program can open it without a login. Others need a link from `penstock dashboard`. If
+// PENSTOCK_TOKEN is set, Prometheus can send it as a bearer token.
+//
 // For probes, GET /health always succeeds. GET /ready gets 503 until persist() has loaded the state, or has checked it as a standby.
 //
 // Parameters:
@@ -11,7 +14,7 @@
 // - port: default 8787, or the next free port. 0 chooses any free port.
 // - allowed_hosts: host names of the dashboard besides those of this machine, such as that of a reverse proxy. "*" allows
 //   all. Default: none if the address is loopback, and otherwise all.
-// - show_elements: each node shows its last elements and its most frequent keys, to all who can reach the page. Default: false.
+// - show_elements: each node shows its last elements and its most frequent keys, to all who can open the page. Default: false.
 //
 // Errors: the constructor throws Error if it cannot listen on this address and port, or if a host name is invalid.
 //

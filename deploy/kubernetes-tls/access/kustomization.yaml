@@ -44,8 +44,13 @@ patches:
         path: /spec/jobTargetRef/template/spec/volumes/-
         value: {name: access, secret: {secretName: penstock-worker}}
       - {op: replace, path: /spec/triggers/0/metadata/url, value: "https://penstock-scheduler.default.svc:8787/metrics"}
-      - {op: add, path: /spec/triggers/0/metadata/authMode, value: bearer}
-      - {op: add, path: /spec/triggers/0/authenticationRef, value: {name: penstock-metrics}}
+  - target: {kind: TriggerAuthentication, name: penstock-metrics} # from version 2.18, KEDA also needs ../keda-authority.yaml
+    patch: |
+      - op: replace
+        path: /spec/secretTargetRef
+        value:
+          - {parameter: token, name: penstock-scheduler, key: metrics.token}
+          - {parameter: ca, name: penstock-scheduler, key: authority.pem}
   - target: {labelSelector: penstock=program} # a program and its own worker
     patch: |
       - {op: test, path: /spec/template/spec/containers/0/env/0/name, value: PENSTOCK_TOKEN}

@@ -73,7 +73,7 @@ std::unique_ptr<DiskFile> create_in_folder(const std::filesystem::path& path) {
   for (int attempt = 1;; ++attempt) {
     make_folder(path.parent_path());
     try {
-      return std::make_unique<DiskFile>(path, kCreating);
+      return std::make_unique<DiskFile>(path, kCreating, S_IRUSR | S_IWUSR);
     } catch (const Error&) {
       // Another attempt helps only if the folder has just been removed.
       if (attempt == kMostAttempts || is_taken(path.parent_path())) throw;

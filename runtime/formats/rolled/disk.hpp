@@ -21,7 +21,7 @@ void make_folder(const std::filesystem::path& path);
 inline constexpr std::size_t kMostSyncsAtOnce = 16;
 // Makes the entries of these folders durable, on at most so many threads.
 void sync_folders(const std::set<std::filesystem::path>& folders, std::size_t threads);
-// Creates a file and its folder.
+// Creates a file that only its user can read, and its folder.
 std::unique_ptr<DiskFile> create_in_folder(const std::filesystem::path& path);
 // Whether anything exists at the path, even a broken link.
 bool is_taken(const std::filesystem::path& path);

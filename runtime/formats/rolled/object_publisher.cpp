@@ -270,7 +270,7 @@ void ObjectPublisher::build(Round& round, const std::stop_token& stop) const {
   for_each_in_parallel(names.size(), threads,
                        [&](std::size_t name) { choose_numbers(target_, round, names[name], stop); });
   for (Round::Build& each : round.builds) {
-    DiskFile file(path_in(round.folder, each.file), kCreating);
+    DiskFile file(path_in(round.folder, each.file), kCreating, S_IRUSR | S_IWUSR);
     round.write(each.last, file, target_.format, stop);
     file.close();
   }

@@ -82,7 +82,7 @@ bool UnsavedFiles::keep_failed(const std::string& path) {
 // serves a warning, so its errors do not stop the stream.
 void UnsavedFiles::write_to_journal(const File& file) {
   if (journal_path_.empty()) return;
-  if (journal_ < 0) journal_ = ::open(journal_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+  if (journal_ < 0) journal_ = ::open(journal_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
   std::string entry;
   for (const std::uint64_t number : {file.number, file.stamp.inode, file.stamp.born, file.stamp.generation})
     entry += std::to_string(number) + ' ';

@@ -154,6 +154,25 @@ TEST_F(Changes, ASavepointOpensLikeTheFile) {
   EXPECT_EQ(add(1L, "total", {}, "savepoint.db"), 11);
 }
 
+TEST_F(Changes, OnlyItsUserCanReadAStateUnlessItWasSharedWithAGroup) {
+  using std::filesystem::perms;
+  const auto mode_of = [](const char* path) { return std::filesystem::status(path).permissions(); };
+  const auto run_after = [](perms mode) {
+    for (const char* path : {"state.db", "state.db-wal"}) {
+      if (std::filesystem::exists(path)) std::filesystem::permissions(path, mode);
+    }
+    const Persistence state = Stream<long>().persist("state.db");
+    state.copy_to("savepoint.db");
+    return state;
+  };
+  for (const auto& [before, after] : {std::pair(0, 0600), std::pair(0644, 0600), std::pair(0640, 0640)}) {
+    const Persistence state = run_after(static_cast<perms>(before));
+    EXPECT_EQ(mode_of("state.db"), static_cast<perms>(after));
+    EXPECT_EQ(mode_of("state.db-wal"), static_cast<perms>(after));
+    EXPECT_EQ(mode_of("savepoint.db"), static_cast<perms>(0600));
+  }
+}
+
 TEST_F(Changes, AFileWithoutItsLogHasAnEarlierSnapshot) {
   {
     const Stream<long> amounts;

@@ -3,7 +3,7 @@
 // A ticket has the form NAME.GENERATION.CERTIFICATE_END.TICKET_END.RANDOM[.OTHER_NAME...].SIGNATURE. The names and the
 // signature are in base64, and the ends are seconds since 1970. The generation tells whether the certificate was
 // revoked since. The signature is an HMAC of the parts before it, called the claims, and of the ticket's kind.
-#include "scheduler/access/tickets.hpp"
+#include "scheduler/dashboard/tickets.hpp"
 
 #include <openssl/hmac.h>
 
@@ -16,7 +16,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "proto/link/token.hpp"
+#include "proto/access/token_text.hpp"
 #include "proto/random.hpp"
 
 namespace penstock::scheduler {
@@ -47,6 +47,8 @@ std::string make_ticket(TicketKind kind, const proto_access::Holder& holder, con
   for (const std::string& name : holder.other_names) absl::StrAppend(&claims, ".", absl::WebSafeBase64Escape(name));
   return claims + "." + signature_of(kind, claims, secret);
 }
+
+std::string dashboard_key(const std::string& token) { return signature_of(TicketKind::kKey, "", token); }
 
 std::optional<proto_access::Holder> read_ticket(TicketKind kind, std::string_view ticket, const std::string& secret,
                                                 proto_access::WallTime now) {
