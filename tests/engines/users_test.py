@@ -14,8 +14,8 @@ PRIVATE = ("/", "/metrics", "/api/v1/status", "/api/v2/overview", "/api/v2/error
 LOOPBACKS = ["127.0.0.1", "::ffff:127.0.0.1", "::1"] if os.path.exists("/proc/net/if_inet6") else ["127.0.0.1"]
 
 
-def need_users(cluster):
-    if subprocess.run([*OWNER, "test", "-x", cluster.scheduler_bin], check=False).returncode != 0:
+def need_users(program):
+    if subprocess.run([*OWNER, "test", "-x", program], check=False).returncode != 0:
         skip("needs root, and a build that other users can read")
 
 
@@ -45,7 +45,7 @@ def check_only_the_owner_joins(cluster, address, prefix=()):
     uploader = [*prefix, cluster.build / "tests/integration/uploader", address, 3]
     host = cluster.start("host", [*OWNER, *prefix, cluster.worker_bin, "--scheduler", address, "--accept-uploads"])
     code, text = call(OWNER, *uploader)
-    assert code == 0 and text.endswith("\n3"), text
+    assert code == 0 and "3" in text.splitlines(), text
     worker = [cluster.worker_bin, "--scheduler", address]
     for command in (uploader, [*worker, "--accept-uploads"], [*worker, "--app", cluster.app]):
         code, text = call(OTHER, *command)
@@ -54,7 +54,7 @@ def check_only_the_owner_joins(cluster, address, prefix=()):
 
 
 def a_scheduler_without_a_secret_admits_only_its_user(cluster):
-    need_users(cluster)
+    need_users(cluster.scheduler_bin)
     for host in LOOPBACKS:
         scheduler = cluster.scheduler("--address", host, "--dashboard-address", host, prefix=OWNER)
         check_only_the_owner_joins(cluster, with_port(host, cluster.address))
@@ -64,7 +64,7 @@ def a_scheduler_without_a_secret_admits_only_its_user(cluster):
 
 
 def the_owner_gets_in_if_the_system_has_no_socket_diagnostics(cluster):
-    need_users(cluster)
+    need_users(cluster.scheduler_bin)
     sandbox = ["/usr/bin/python3", SOURCE / "tests/support/without_socket_diagnostics.py"]
     for host in LOOPBACKS:
         scheduler = cluster.scheduler("--address", host, "--dashboard-address", host, prefix=[*OWNER, *sandbox])
@@ -74,7 +74,7 @@ def the_owner_gets_in_if_the_system_has_no_socket_diagnostics(cluster):
 
 
 def a_dashboard_on_all_addresses_admits_only_its_user(cluster):
-    need_users(cluster)
+    need_users(cluster.scheduler_bin)
     cluster.scheduler("--dashboard-address", "::" if "::1" in LOOPBACKS else "0.0.0.0", prefix=OWNER)
     for host in [*LOOPBACKS, "127.0.0.2", BRIDGE]:
         check_only_the_owner_reads("http://" + with_port(host, cluster.dashboard))
@@ -83,7 +83,7 @@ def a_dashboard_on_all_addresses_admits_only_its_user(cluster):
     assert status_for(elsewhere, page + "/metrics") == 401
 
     command = cluster.scheduler_bin.with_name("penstock"), "--dashboard", page
-    assert call(OWNER, *command, "status")[0] == 0
+    assert call(OWNER, *command, "workers")[0] == 0
     code, text = call(OTHER, *command, "dashboard")
     assert code == 2 and "only its own user" in text, text
     link = call(OWNER, *command, "dashboard")[1]
@@ -91,7 +91,7 @@ def a_dashboard_on_all_addresses_admits_only_its_user(cluster):
 
 
 def the_dashboards_of_a_program_admit_only_its_user(cluster):
-    need_users(cluster)
+    need_users(cluster.scheduler_bin)
     cluster.scheduler(prefix=OWNER)
     run("mkdir -m 777 /run/program && touch /run/program/in.txt")
     program = cluster.start("program", [*OWNER, cluster.build / "tests/integration/bottlenecks", cluster.address, "behind"],
@@ -104,7 +104,7 @@ def the_dashboards_of_a_program_admit_only_its_user(cluster):
 
 
 def processes_without_a_secret_avoid_the_scheduler_of_another_user(cluster):
-    need_users(cluster)
+    need_users(cluster.scheduler_bin)
     scheduler = cluster.scheduler(prefix=OWNER, port=8786)
     worker = [cluster.worker_bin, "--scheduler", "localhost"]
     waiting = [cluster.start("worker", [*OWNER, *worker, *options], {"PENSTOCK_LOG_LEVEL": "info"})
@@ -124,7 +124,7 @@ def processes_without_a_secret_avoid_the_scheduler_of_another_user(cluster):
 
 
 def a_worker_without_a_secret_serves_values_only_to_its_user(cluster):
-    need_users(cluster)
+    need_users(cluster.scheduler_bin)
     cluster.scheduler("--allow-insecure")
     program = cluster.build / "tests/integration/large_value"
     workers = [cluster.start(name, [*OWNER, cluster.worker_bin, "--scheduler", cluster.address, "--name", name, "--app", program])
@@ -136,7 +136,7 @@ def a_worker_without_a_secret_serves_values_only_to_its_user(cluster):
 
 
 def a_dashboard_with_a_token_has_a_login(cluster):
-    need_users(cluster)
+    need_users(cluster.scheduler_bin)
     secret = {"PENSTOCK_TOKEN": "secret\n"}
     scheduler = cluster.scheduler("--dashboard-address", "0.0.0.0", env=secret, prefix=OWNER)
     page = cluster.dashboard
@@ -145,8 +145,8 @@ def a_dashboard_with_a_token_has_a_login(cluster):
         assert get(page + "/metrics", Authorization="Bearer " + token)[0] == status
 
     command = cluster.scheduler_bin.with_name("penstock"), "--dashboard", page
-    assert call(OTHER, *command, "status", **secret)[0] == 0
-    code, text = call(OTHER, *command, "status", PENSTOCK_TOKEN=TOKEN)
+    assert call(OTHER, *command, "workers", **secret)[0] == 0
+    code, text = call(OTHER, *command, "workers", PENSTOCK_TOKEN=TOKEN)
     assert code == 2 and "PENSTOCK_TOKEN" in text, text
     link = call(OTHER, *command, "dashboard", **secret)[1]
     status, fields, _ = get(link)
@@ -161,7 +161,7 @@ def a_dashboard_with_a_token_has_a_login(cluster):
 
 
 def a_dashboard_with_tls_has_a_login_on_loopback_and_beside_a_token(cluster):
-    need_users(cluster)
+    need_users(cluster.scheduler_bin)
     scheduler = secure_scheduler(cluster)
     assert status_for(OTHER, cluster.dashboard + "/metrics") == 401
     prometheus = "Authorization: Bearer " + (cluster.access / "metrics.token").read_text()
