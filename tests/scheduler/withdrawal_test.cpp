@@ -13,6 +13,7 @@
 #include "proto/access/certificate.hpp"
 #include "proto/access/openssl.hpp"
 #include "proto/link/renewal.hpp"
+#include "scheduler/access/folder_watcher.hpp"
 #include "scheduler/dashboard/dashboard_login.hpp"
 #include "scheduler/dashboard/router.hpp"
 #include "tests/scheduler/secure_cluster.hpp"
