@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace penstock::proto_token {
 
@@ -18,7 +19,9 @@ inline std::string from_environment() {
 }
 
 // Returns the value of an option if it is set, and otherwise that of the environment variable.
-inline std::string given_or_from_environment(std::string given) { return given.empty() ? from_environment() : given; }
+inline std::string given_or_from_environment(std::string given) {
+  return given.empty() ? from_environment() : std::move(given);
+}
 
 // Takes the same time for all texts of the same length, so that measuring it does not reveal the secret.
 inline bool equal(std::string_view shown, std::string_view secret) {
