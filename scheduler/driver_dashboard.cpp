@@ -5,6 +5,7 @@
 #include <chrono>
 #include <type_traits>
 
+#include "proto/process_names.hpp"
 #include "scheduler/driver.hpp"
 
 namespace penstock::scheduler {
@@ -21,7 +22,8 @@ template <class PeerType>
 void Driver::order_part(PeerType* peer, const ProfileRequest& request, PlanId plan) {
   constexpr bool kIsWorker = std::is_same_v<PeerType, WorkerPeer>;
   if (peer == nullptr) return;
-  profiles_.expect(request.number, peer->id, peer->name, kIsWorker);
+  profiles_.expect(request.number, peer->id, kIsWorker ? proto_processes::public_name(peer->name) : peer->name,
+                   kIsWorker);
   if (!peer->can_profile) {
     return profiles_.add(request.number, peer->id, {.problem = "its version of Penstock is too old. Upgrade it"});
   }

@@ -24,6 +24,7 @@ VERSIONS = ("old", "new")
 DEADLINE = 120  # seconds
 PORT, DASHBOARD = free_port(), free_port()
 ADDRESS = f"127.0.0.1:{PORT}"
+GIVES_PROCESSES = (WORK / "source/proto/own_processes.proto").exists()  # whether the release can serve a new client
 
 
 @contextlib.contextmanager
@@ -64,9 +65,9 @@ def workers_with_results():
         return 0
 
 
-def expect_progress(version):
+def expect_progress(version, clients=VERSIONS):
     wait_until(f"four workers run tasks of the {version} scheduler", lambda: workers_with_results() == 4)
-    for client in VERSIONS:
+    for client in clients:
         before = log_of(f"{client}-client").count("100 results")
         wait_until(f"the {client} client gets results from the {version} scheduler",
                    lambda client=client, before=before: log_of(f"{client}-client").count("100 results") > before + 1)
@@ -100,18 +101,23 @@ def main():
             running.enter_context(started(
                 f"{supervisor}-worker-of-{program}-program", WORK / supervisor / "bin/penstock-worker",
                 "--scheduler", ADDRESS, "--app", WORK / f"{program}-stream/stream", "--threads", 1))
-        clients = {version: running.enter_context(started(f"{version}-client", WORK / f"{version}-stream/stream",
-                                                          ADDRESS, 250)) for version in VERSIONS}
-        for client in clients.values():
+
+        def start_client(version):
+            client = running.enter_context(started(f"{version}-client", WORK / f"{version}-stream/stream", ADDRESS, 250))
             running.callback(client.kill)  # after a failed check, it would wait for the scheduler that has stopped
-        expect_progress("old")
-        if not (WORK / "source/proto/features.hpp").exists():
-            wait_until("the new client says what to upgrade for its many streams",
-                       lambda: "Upgrade penstock-scheduler" in log_of("new-client"))
+            return client
+
+        clients = {version: start_client(version) for version in VERSIONS}
+        expect_progress("old", VERSIONS if GIVES_PROCESSES else ["old"])
+        if not GIVES_PROCESSES:
+            wait_until("the new client says what to upgrade",
+                       lambda: clients["new"].poll() is not None and "Upgrade penstock-scheduler" in log_of("new-client"))
 
         old_scheduler.send_signal(signal.SIGKILL)
         old_scheduler.wait()
         running.enter_context(scheduler("new"))
+        if not GIVES_PROCESSES:
+            clients["new"] = start_client("new")
         expect_progress("new")
         expect_profiles()
         for version, client in clients.items():
