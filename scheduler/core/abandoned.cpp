@@ -60,6 +60,7 @@ void Core::State::on(TasksAbandoned& event) {
   if (worker == nullptr) return;
   take_abandoned(*worker, std::move(event));
   refresh_credit(*worker);
+  if (worker->is_without_tasks()) end_lingering(*worker);
   dispatch_after(*worker, !worker->resources.empty());
 }
 

@@ -55,6 +55,7 @@ struct Client {
   Account account;                  // its own
   bool is_behind = false;           // as in ClientBacklog
   TimePoint paused_at;              // when it last fell behind or lost its connection
+  TimePoint grown_at;               // when it last got further processes
   bool is_of_tasks = false;         // it is the client that the tasks of a worker share
   std::size_t output_bytes = 0;     // that it has got since the last heartbeat
   std::uint64_t dropped_lines = 0;  // the same, beyond the limit

@@ -102,6 +102,10 @@ void Core::State::grow_slots() {
       slot.processes += static_cast<std::uint32_t>(more);
       slot.grown_at = now;
       send_process_orders(*parent);
+      // The long tasks of others must not take the threads for which these processes start.
+      Client& client = *clients.find(tenant.client);
+      client.grown_at = now;
+      claim_shares(client);
       return true;
     });
   }
@@ -128,6 +132,9 @@ void Core::State::review_growth() {
   for (auto& [name, family] : families) {
     const Worker* const parent = family.parent();
     if (parent == nullptr || parent->pool == nullptr) continue;
+    for (Worker* const member : family.members) {
+      if (member->is_without_tasks()) end_lingering(*member);
+    }
     if (parent->starts_processes) adopt_processes(family, *parent);
     for (auto& [key, slot] : family.slots) {
       Tenant& tenant = tenants.at(key);

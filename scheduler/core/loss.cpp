@@ -132,6 +132,7 @@ void Core::State::forget_worker(Worker& worker) {
   workers_by_name.erase(worker.name);
   if (worker.is_own_process()) --own_processes;
   if (!worker.is_alive) forget_calls_of(worker);
+  end_lingering(worker);
   if (worker.family != nullptr) leave_family(worker);
   take_abandoned(worker, {.cancels = worker.cancels});  // other workers may share its resources
   worker.stock.reset();

@@ -58,24 +58,30 @@ void Core::State::review_pinned_tasks() {
   }
 }
 
-// The shares of a pool do not help an account that can use only this worker. So the accounts that wait for it also share
-// its own threads among their long tasks.
+// The shares of a pool do not help an account that can use only this worker. So the accounts that wait for it, or for
+// one of its own processes, also share its threads among their long tasks.
 bool Core::State::is_within_share_of_worker(const Lane& lane, const Worker& worker) {
   std::map<ClientId, std::uint64_t> weights;
-  for (const Requirement* requirement : worker.pool->requirements) {
-    for (const Lane* any = requirement->lanes.front(); any != nullptr; any = LaneList::next(*any)) {
-      if (any->placement.pinned_to == worker.name && !any->client->is_paused())
-        weights[any->account.client] = any->account.weight;
+  for_each_member(worker, [&](const Worker& member) {
+    if (member.pool == nullptr) return;
+    for (const Requirement* requirement : member.pool->requirements) {
+      for (const Lane* any = requirement->lanes.front(); any != nullptr; any = LaneList::next(*any)) {
+        if (any->placement.pinned_to == member.name && !any->client->is_paused())
+          weights[any->account.client] = any->account.weight;
+      }
     }
-  }
+  });
   if (weights.size() < 2) return true;
   std::uint64_t all_weight = 0;
   for (const auto& [client, weight] : weights) all_weight += weight;
   std::uint64_t held = 0;
-  for (const Task* task = worker.assigned.front(); task != nullptr; task = TaskList::next(*task)) {
-    if (task->assigned()->counted_in != nullptr && task->lane->account.client == lane.account.client) ++held;
-  }
-  return held * all_weight < std::uint64_t{worker.threads} * lane.account.weight;
+  for_each_member(worker, [&](const Worker& member) {
+    for (const Task* task = member.assigned.front(); task != nullptr; task = TaskList::next(*task)) {
+      if (task->assigned()->counted_in != nullptr && task->lane->account.client == lane.account.client) ++held;
+    }
+  });
+  const std::uint64_t threads = worker.family != nullptr ? worker.family->threads : worker.threads;
+  return held * all_weight < threads * lane.account.weight;
 }
 
 }  // namespace penstock::scheduler

@@ -30,13 +30,8 @@ constexpr Duration kPatienceWhenOvertaken = std::chrono::seconds(1);
 // If a client has this many lanes, its tasks avoid only the last worker on which they have failed.
 constexpr std::size_t kManyLanes = 1000;
 
-// Returns whether the worker runs nothing. A cancelled task may still run until the worker confirms the cancellation.
-bool is_without_tasks(const Worker& worker) {
-  return worker.active_tasks() == 0 && (!worker.lists_abandoned || worker.confirmed_cancels >= worker.cancels);
-}
-
 bool has_what_it_needs(const Lane& lane, const Worker& worker) {
-  return lane.requirement->fits(worker) && (!lane.placement.alone || is_without_tasks(worker));
+  return lane.requirement->fits(worker) && (!lane.placement.alone || worker.is_without_tasks());
 }
 
 // Returns whether a task of `lane` would take something that the first task of `other` needs on this worker.

@@ -229,6 +229,7 @@ struct Core::State {
   void on(OwnProcessFailed& event);
   void forget_tenant(const std::string& key);
   void forget_tenants(const Client& client);
+  void end_lingering(Worker& process);
   void want_own_processes(const Lane& lane);  // it has got its first waiting task
   std::vector<const Requirement*> requirements_of_used_tenants() const;
   void place_tenants(const Worker* joined = nullptr);

@@ -90,9 +90,17 @@ void Core::State::forget_tenant(const std::string& key) {
   for (auto next = families.begin(); next != families.end();) {
     Family& family = (next++)->second;
     if (family.slots.erase(key) == 0) continue;
+    for (Worker* const member : family.members) {
+      if (member->tenant == key) member->lingers = !member->is_without_tasks();
+    }
     if (const Worker* const parent = family.parent()) send_process_orders(*parent);
     dissolve_if_needless(family);
   }
+}
+
+void Core::State::end_lingering(Worker& process) {
+  if (!std::exchange(process.lingers, false)) return;
+  if (const Worker* const parent = process.family->parent()) send_process_orders(*parent);
 }
 
 // ---- slots -------------------------------------------------------------------------------------
@@ -195,6 +203,10 @@ void Core::State::send_process_orders(const Worker& worker, bool is_first) {
         process.is_optional = ++number > slot.required;
         orders.processes.push_back(std::move(process));
       }
+    }
+    for (const Worker* const member : worker.family->members) {
+      if (member->lingers && !worker.family->has_ordered(*member))
+        orders.processes.push_back({member->name, member->tenant, member->threads});
     }
   }
   emit(std::move(orders));

@@ -97,6 +97,7 @@ struct Worker {
   // The name of its parent, or else its own. Failures count for this name, and the dashboard shows it.
   std::string family_name;
   std::uint32_t number = 1;          // among the processes of its tenant in the family
+  bool lingers = false;              // its tenant is gone, but its tasks still have their grace period
   bool is_inherited = false;         // an earlier scheduler has ordered it
   std::uint32_t repeated_calls = 0;  // that it was sent
   std::size_t counted_threads = 0;   // its part of Family::busy_threads
@@ -159,6 +160,8 @@ struct Worker {
   bool can_pin() const { return fills_gaps && pinned_bytes < kMostPinnedBytes; }
   bool runs_several() const { return threads > 1 && active_tasks() > 1; }
   bool is_own_process() const { return !tenant.empty(); }
+  // A cancelled task may still run until the worker confirms the cancellation.
+  bool is_without_tasks() const { return active_tasks() == 0 && (!lists_abandoned || confirmed_cancels >= cancels); }
   std::size_t busy_threads() const { return absence ? 0 : std::min<std::size_t>(active_tasks(), threads); }
   bool is_idle_since(TimePoint time) const { return assigned.empty() && needed <= time; }
   bool is_temporary() const { return leave_when_idle > Duration{0}; }

@@ -135,7 +135,7 @@ TEST(TimeoutsOfProcesses, ATaskThatDoesNotStopIsEndedWithItsProcess) {
 }
 
 TEST(TimeoutsOfProcesses, OtherTasksOfTheWorkerFinishFirst) {
-  auto client = Client::local({.workers = 1, .threads = 2, .dashboard = false});
+  auto client = Client::local({.workers = 1, .threads = 2, .dashboard = false, .client = {.threads_per_process = 0}});
   const Door door;
   const auto slow = client.submit([](const std::string& name) { return when_open(process(), name); }, door.name());
   ASSERT_TRUE(door.is_reached());
@@ -148,7 +148,7 @@ TEST(TimeoutsOfProcesses, OtherTasksOfTheWorkerFinishFirst) {
 }
 
 TEST(TimeoutsOfProcesses, ATaskThatWaitsForOthersRunsElsewhere) {
-  auto client = Client::local({.workers = 1, .threads = 2, .dashboard = false});
+  auto client = Client::local({.workers = 1, .threads = 2, .dashboard = false, .client = {.threads_per_process = 0}});
   // The only other thread is blocked when this task submits another one.
   const Door door;
   const auto ask = [](const std::string& name) {

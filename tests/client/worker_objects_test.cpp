@@ -38,7 +38,7 @@ struct WorkerObjects : testing::Test {
 
   const TempFolder folder;
   const std::string file = folder / "diary";
-  Client client = Client::local({.workers = 1, .threads = 2, .dashboard = false});
+  Client client = Client::local({.workers = 1, .threads = 2, .dashboard = false, .client = {.threads_per_process = 0}});
 };
 
 TEST_F(WorkerObjects, AreMadeOnceAndDestroyedWithTheirStream) {
