@@ -149,7 +149,7 @@ TEST_P(LargeValues, AreReadByOtherWorkersToo) {
   std::set<std::string> workers;
   for (const auto& place : client.gather(all)) {
     EXPECT_EQ(place.value, sum_from(1));
-    workers.insert(place.worker);
+    workers.insert(place.worker.substr(0, place.worker.find('+')));  // A further process counts as its worker.
   }
   EXPECT_THAT(workers, SizeIs(2));
 }

@@ -119,8 +119,8 @@ def runs_a_graph_to_its_end_without_its_program(cluster):
 
 def sends_no_result_back_for_each_task_that_needs_it(cluster):
     net = Networked(cluster, "--silence", 3600, default_timing=True)
-    net.worker("a")
-    net.worker("b")
+    net.worker("a", threads=1)
+    net.worker("b", threads=1)
     net.release("task")
     size, steps = 50_000, 20
     for mode in "graph", "steps":

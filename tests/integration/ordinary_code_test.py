@@ -94,7 +94,7 @@ def limits_the_time_of_destructors(cluster):
     for process in worker, local:
         assert process.wait() == 0 and TOO_SLOW in process.log(), process.log()
     assert program.files() == WRITTEN, program.files()  # these objects are destroyed before those that hang
-    assert worker.log().count(" as process ") == 1, worker.log()
+    assert worker.log().count(" as process ") == 3, worker.log()  # the worker, and one for each program with tasks
 
 
 def runs_destructors_while_a_thread_reads_a_file(cluster):

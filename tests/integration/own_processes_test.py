@@ -116,7 +116,7 @@ def runs_on_all_workers_of_its_own_program_beside_another_one(cluster):
     cluster.worker("other")
     start_worker(cluster, "host", "--accept-uploads")
     cluster.wait_for_workers(1)
-    assert run_program(cluster, "everywhere", 1).out() == "7\n"
+    assert run_program(cluster, "everywhere", 1).out() == "7\n7\n"  # one for each thread
 
 
 if __name__ == "__main__":

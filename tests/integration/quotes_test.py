@@ -85,6 +85,7 @@ def replaces_the_library_of_a_server_under_load(cluster: Cluster) -> None:
     front, back = Installation(cluster, "front", 490), Installation(cluster, "back", 490)
     old_worker = back.worker("w490")
     old = Load(Server(front), 490)
+    old.go_on()  # Its process has loaded the library before the file is replaced.
     for cents in 520, 550:
         front.install(cents)
         back.install(cents)

@@ -235,7 +235,7 @@ def lets_tasks_use_the_standard_streams_in_unusual_ways(cluster):
     shared = Shared(cluster)
     shared.run("unusual")
     shared.workers[0].wait_for_log("wide 7")
-    assert (shared.folder / "reopened").read_text() == "descriptor 2\n"
+    assert (shared.folder / "reopened").read_text().startswith("descriptor 2\n")  # The process logs its end there.
 
 
 def counts_each_line_of_output_that_it_drops(cluster):

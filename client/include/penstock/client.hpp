@@ -45,6 +45,7 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "penstock/broadcast.hpp"
@@ -366,7 +367,7 @@ class Client {
   template <class F = detail::OverloadedFunctionNeedsALambda, class... Args>
   auto run_on_all(const F& function, const Args&... args) const {
     const std::vector<WorkerInfo> workers = workers_for_all();
-    if constexpr (std::is_void_v<detail::call_result_t<F, detail::ArgumentOf<Args>...>>) {
+    if constexpr (std::is_same_v<detail::call_result_t<F, detail::ArgumentOf<Args>...>, std::monostate>) {
       const detail::CallSpec call = detail::call_of<F, detail::ArgumentOf<Args>...>(function);
       detail::CallArguments arguments(call.input);
       (arguments.add(args), ...);
