@@ -89,7 +89,7 @@ def replaces_lost_machines_and_outlives_the_scheduler(cluster):
     launcher = cluster.launcher(1, PREFIX)
     stream = cluster.stream()
     wait_for_machines(stream, 1)
-    os.kill(launcher.children()[-2], signal.SIGKILL)  # the supervisor
+    os.kill(launcher.children()[-3], signal.SIGKILL)  # the supervisor, before the worker and the process of the stream
     wait_for_machines(stream, 2)
     scheduler.kill()
     scheduler.wait()

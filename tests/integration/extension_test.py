@@ -65,7 +65,8 @@ def runs_an_extension_on_the_workers_that_its_client_advises(cluster):
     advice = shlex.split(program.wait_for_log(r"penstock-worker (--scheduler .*\.so)").group(1))
     assert advice[2:] == ["--app", os.path.realpath(sys.executable), "--load", str(path)], advice
     worker = cluster.start("worker", [cluster.worker_bin, *advice])
-    assert workers_of(program, 1) <= set(worker.children())
+    [pid] = workers_of(program, 1)
+    worker.wait_for_log(f" as process {pid}\n")
     worker.kill(signal.SIGTERM)
     assert worker.wait() == 0
     # This library needs no symbol of its host.
