@@ -458,8 +458,8 @@ void RemoteKeyedAccumulateNode::end_share(const Share& share) {
 
 void RemoteKeyedAccumulateNode::look_later() {
   if (std::exchange(is_looking_, true)) return;
-  const Duration patience = gate_->limit().keeps_runs_short() ? kHeldResultsThatOvertake : kHeldResults;
-  port_->remind(std::chrono::steady_clock::now() + patience,
+  const Duration longest = gate_->limit().keeps_runs_short() ? kHeldResultsThatOvertake : kHeldResults;
+  port_->remind(std::chrono::steady_clock::now() + longest,
                 [loop = port_->loop(), look = while_alive([this] { look(); })](TimePoint) { loop->post(look); });
 }
 

@@ -5,8 +5,9 @@
 
 namespace penstock {
 
-inline void destroy_sinks(const NodeHandle& handle) {
-  for (const detail::NodePtr& node : handle.life()->graph()->nodes()) {
+template <class T>
+void destroy_sinks(const Stream<T>& handle) {
+  for (const detail::NodePtr& node : handle.pin()->graph()->nodes()) {
     if (node->as_outlet() == nullptr) detail::destroy(*node);
   }
 }
