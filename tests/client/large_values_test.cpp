@@ -314,44 +314,37 @@ class LostValues : public testing::Test {
  protected:
   Client client = Client::local({.workers = 2, .dashboard = false});
 
-  // Kills the process that produced the value.
-  Made made_by_one_that_died(const Future<Made>& future) {
-    const Made made = future.get();
-    kill(made.by.process, SIGKILL);
-    EXPECT_TRUE(becomes_true([&] { return kill(made.by.process, 0) != 0; }));
-    return made;
+  void kill_all_workers() {
+    for (const auto& [name, process] : client.run_on_all([] { return static_cast<int>(getpid()); })) {
+      const int dying = process.get();
+      kill(dying, SIGKILL);
+      EXPECT_TRUE(becomes_true([&] { return kill(dying, 0) != 0; }));
+    }
   }
 };
 
 TEST_F(LostValues, AreComputedAgainWhenTheyAreRead) {
-  const auto future = client.submit(make_from, std::int64_t{3});
-  const Made before = made_by_one_that_died(future);
-  const Made after = future.get();
-  EXPECT_EQ(after.numbers, before.numbers);
-  EXPECT_NE(after.by.process, before.by.process);
+  const auto future = client.submit(count_from, std::int64_t{3});
+  const Integers before = future.get();
+  kill_all_workers();
+  EXPECT_EQ(future.get(), before);
 }
 
 TEST_F(LostValues, AreComputedAgainForTasksThatNeedThem) {
-  const auto future = client.submit(make_from, std::int64_t{3});
-  made_by_one_that_died(future);
+  const auto future = client.submit(count_from, std::int64_t{3});
+  future.get();
+  kill_all_workers();
   std::vector<Future<Place>> all;
-  for (int i = 0; i < 10; ++i) all.push_back(client.submit(taken, future));
+  for (int i = 0; i < 10; ++i) all.push_back(client.submit(place_of, future));
   for (const auto& place : client.gather(all)) EXPECT_EQ(place.value, sum_from(3));
 }
 
 TEST_F(LostValues, AreComputedAgainTogetherWithTheirInputs) {
-  const auto first = client.submit(make_from, std::int64_t{1});
-  const auto second = client.submit(
-      [](const Made& from) {
-        Made made = make_from(from.by.value + 1);
-        made.by.value = from.by.value + 1;
-        return made;
-      },
-      first);
-  second.wait();
-  made_by_one_that_died(first);
-  made_by_one_that_died(second);
-  EXPECT_EQ(client.submit(taken, second).get().value, sum_from(2));
+  const auto first = client.submit(count_from, std::int64_t{1});
+  const auto second = client.submit([](const Integers& from) { return count_from(from.front() + 1); }, first);
+  second.get();
+  kill_all_workers();
+  EXPECT_EQ(client.submit(place_of, second).get().value, sum_from(2));
 }
 
 TEST_F(LostValues, OfShortTasksAreComputedAgainToo) {
@@ -362,11 +355,7 @@ TEST_F(LostValues, OfShortTasksAreComputedAgainToo) {
   const auto one = client.submit(quick, std::int64_t{1});
   const auto two = client.submit(quick, std::int64_t{2});
   wait(std::vector{one, two});
-  for (const auto& [name, process] : client.run_on_all([] { return static_cast<int>(getpid()); })) {
-    const int dying = process.get();
-    kill(dying, SIGKILL);
-    EXPECT_TRUE(becomes_true([&] { return kill(dying, 0) != 0; }));
-  }
+  kill_all_workers();
   EXPECT_EQ(client.submit(length, one, two).get(), 200'000u);
   EXPECT_EQ(two.get(), quick(2));
 }
@@ -374,9 +363,11 @@ TEST_F(LostValues, OfShortTasksAreComputedAgainToo) {
 TEST_F(LostValues, OfAStreamAreDeliveredInOrderAlthoughWorkersDie) {
   Stream<int> source;
   std::atomic<int> process{0};
-  auto made = source.scatter(client).map([](int first) { return make_from(first); });
-  auto sums = made.map(taken).gather().map([](const Place& place) { return place.value; }).sink_to_vector();
-  made.gather().sink([&](const Made& one) { process = one.by.process; });
+  auto made = source.scatter(client).map([](int first) { return count_from(first); });
+  const auto places = made.map(place_of).gather();
+  auto sums = places.map([](const Place& place) { return place.value; }).sink_to_vector();
+  places.sink([&](const Place& place) { process = place.process; });
+  made.gather().sink([](const Integers&) {});
   for (int x = 0; x < 200; ++x) {
     source.emit(x);
     if (x % 50 == 25 && process != 0) kill(process, SIGKILL);

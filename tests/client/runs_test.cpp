@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/destroy_sinks.hpp"
 #include "tests/client/door.hpp"
 #include "tests/support/mark_recorder.hpp"
 
@@ -149,6 +150,7 @@ TEST_F(Runs, AnElementThatWaitsForItsRetryHoldsUpNoOtherInTheOrderOfCompletion) 
   warm_up();
   emit(0, 1000);
   EXPECT_TRUE(becomes_true([&] { return arrived == 999; }));
+  destroy_sinks(source);
   source = Stream<int>();  // cancels the retry
   client.close();
 }
