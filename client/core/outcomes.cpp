@@ -213,6 +213,7 @@ bool Core::note_failed_on(Task& task, const std::string& worker) {
 // scheduler sends it to the same one again only if there is no other. It has also tried others already if workers have died.
 bool Core::tries_other_worker(Task& task, const Failure& failure) const {
   if (!failure.in_setup || failure.kind == FailureKind::kWorkerLost || task.input.is_run) return false;
+  if (failure.kind == FailureKind::kRefused) return false;  // Each worker would refuse it.
   if (!note_failed_on(task, failure.worker) || task.failed_on->size() == proto_limits::kMostAvoided) return false;
   return task.plan->setup_failures.add_worker(failure.worker) < connection_.workers;
 }

@@ -30,7 +30,8 @@ class SetupFailures {
   bool add(const Failure& failure, Duration run, TimePoint now) {
     if (refuses(now)) return false;
     wasted_ += failure.kind == FailureKind::kRaised ? std::min(run, kCostly) : kCostly;
-    if (wasted_ < 2 * kCostly) return false;
+    // A refusal says that the plan cannot run anywhere.
+    if (wasted_ < 2 * kCostly && failure.kind != FailureKind::kRefused) return false;
     // The first time has no pause, so that a program can remove the cause and try again.
     if (last_ != nullptr) pause_ = std::clamp(2 * pause_, kFirstPause, kLongestPause);
     last_ = std::make_unique<Failure>(failure);

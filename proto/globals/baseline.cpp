@@ -12,6 +12,8 @@
 #include <fstream>
 #include <optional>
 
+#include "proto/globals/containers.hpp"
+
 namespace penstock::proto_globals {
 namespace {
 
@@ -41,38 +43,47 @@ bool is_open_file_buffer(Word address, std::string_view bytes) {
 }
 
 // Finds the blocks that belong to a variable. Unused bytes on the heap have old pointers to unrelated blocks, which would make a
-// constant look changed. So below the first level it follows only strings, vectors, and the links between nodes of one size.
+// constant look changed. So below the first level it follows only strings, vectors, and the links between the nodes of a container.
 class BlockFinder {
  public:
   explicit BlockFinder(Baseline& to) : to_(to) {}
 
-  void add(Word first, Word root) {
+  // `pointer` are the bytes of the variable from the offset `root` on.
+  void add(std::string_view pointer, Word address, Word root) {
     constexpr std::size_t kMostBlocks = 20'000;
     constexpr Word kMostSearched = Word{1} << 20;
-    std::vector<Word> open{first};
+    const Word first = number_in(pointer, 0);
+    std::vector<Range> open{elements_of(pointer, address).value_or(Range{first, first + size_of_block(first)})};
     while (!open.empty()) {
-      const Word address = open.back();
+      const Range block = open.back();
       open.pop_back();
-      const Word size = seen_.insert(address).second ? size_of_block(address) : 0;
-      const std::optional<std::string> bytes = try_to_read(address, std::min(size, kMostSearched));
-      if (size == 0 || !bytes || is_stream(*bytes)) continue;
+      if (!seen_.insert(block.begin).second) continue;
+      const std::string bytes = try_to_read(block.begin, std::min(block.end - block.begin, kMostSearched)).value_or("");
+      if (bytes.empty() || is_stream(bytes)) continue;
       if (to_.blocks.size() == kMostBlocks) return void(to_.is_complete = false);
-      to_.blocks.push_back(Digest::of({address, address + size}, root));
-      for (Word at = 0; at < bytes->size(); at += kWord) {
-        if (leads_on(*bytes, at, size)) open.push_back(number_in(*bytes, at));
+      to_.blocks.push_back(Digest::of(block, root));
+      for (Word at = 0; at < bytes.size(); at += kWord) {
+        const Word word = number_in(bytes, at);
+        if (!may_be_address(word)) continue;
+        const std::optional<Range> elements = elements_of(std::string_view(bytes).substr(at), block.begin + at);
+        if (elements || is_next_node(word, block, at))
+          open.push_back(elements.value_or(Range{word, word + size_of_block(word)}));
       }
     }
   }
 
  private:
-  static bool leads_on(std::string_view bytes, Word at, Word own_size) {
-    const Word target = number_in(bytes, at);
+  static std::optional<Range> elements_of(std::string_view bytes, Word address) {
+    const std::optional<Owner> owner = find_owner(bytes, address);
+    return owner ? std::optional(Range{owner->address, owner->address + owner->used}) : std::nullopt;
+  }
+
+  // The nodes of a hash table begin with their link. Those of a tree or a list point back with their second word.
+  static bool is_next_node(Word target, Range block, Word at) {
     const Word size = size_of_block(target);
-    const Word second = number_in(bytes, at + kWord);
-    const Word third = number_in(bytes, at + 2 * kWord);
-    const bool is_string = third >= 16 && second <= third && third < size;
-    const bool is_vector = target < second && second <= third && third <= target + size;
-    return size != 0 && (size == own_size || is_string || is_vector);
+    if (size == 0) return false;
+    const bool has_same_size = size / 32 == (block.end - block.begin) / 32;
+    return (at == 0 && has_same_size) || block.contains(number_in(try_to_read(target, 2 * kWord).value_or(""), kWord));
   }
 
   Baseline& to_;
@@ -140,7 +151,7 @@ Baseline Baseline::of(const Variable& variable) {
       baseline.logs.push_back({at, at + sizeof(std::filebuf)});
       at += sizeof(std::filebuf) - kWord;
     } else if (!variable.module.whole.contains(word)) {
-      finder.add(word, at);
+      finder.add(std::string_view(baseline.bytes).substr(at), variable.address + at, at);
     }
   }
   return baseline;

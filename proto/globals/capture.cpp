@@ -10,8 +10,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/globals/baseline.hpp"
+#include "proto/globals/containers.hpp"
 #include "proto/globals/known_calls.hpp"
-#include "proto/globals/values.hpp"
 
 namespace penstock::proto_globals {
 namespace {
@@ -71,13 +71,6 @@ class Copier {
   }
 
  private:
-  struct Found {
-    Part::Kind kind;
-    Word address = 0;
-    Word used = 0;
-    Word capacity = 0;
-  };
-
   Word size_of_blocks() const {
     Word size = 0;
     for (const Digest& block : baseline_->blocks) size += block.memory.end - block.memory.begin;
@@ -116,28 +109,8 @@ class Copier {
   }
   std::string_view type() { return may_own() ? std::string_view(**destructor_) : ""; }
 
-  // Recognises the layouts of libstdc++. The allocator must confirm the block, unless the destructor has named the type.
-  std::optional<Found> find_owner(std::string_view bytes, Word address, bool is_named) const {
-    const Word first = number_in(bytes, 0);
-    const Word second = number_in(bytes, kWord);
-    const Word third = number_in(bytes, 2 * kWord);
-    const bool fits_string = bytes.size() >= sizeof(std::string);
-    if (fits_string && first == address + 2 * kWord && second < 2 * kWord && bytes[2 * kWord + second] == '\0')
-      return Found{Part::SHORT_STRING, 0, second};
-    Found found{Part::VECTOR, first, second - first, third - first};
-    if (fits_string && second <= third && third >= 2 * kWord && third < first) {
-      found = {Part::STRING, first, second + 1, third + 1};
-    } else if (first > second || second > third || first == third) {
-      return std::nullopt;
-    }
-    if (is_named) return found;
-    const Word size = size_of_block(first);
-    const Word most_unused = size < (Word{128} << 10) ? 48 : Word{64} << 10;  // a large block has whole pages
-    return size >= found.capacity && size - found.capacity < most_unused ? std::optional(found) : std::nullopt;
-  }
-
   // Adds the part at this offset. Returns false if its block cannot be copied.
-  bool add_part(Block& to, Word at, const Found& found, int depth, bool has_only_numbers) {
+  bool add_part(Block& to, Word at, const Owner& found, int depth, bool has_only_numbers) {
     Part part;
     part.set_offset(at);
     part.set_kind(found.kind);
@@ -191,8 +164,8 @@ class Copier {
     for (Word at = -address % kWord; at + kWord <= bytes.size(); at += kWord) {
       const Word word = number_in(bytes, at);
       if (!may_be_address(word)) continue;
-      const std::optional<Found> found =
-          depth < kDeepestPart ? find_owner(bytes.substr(at), address + at, false) : std::nullopt;
+      const std::optional<Owner> found =
+          depth < kDeepestPart ? find_owner(bytes.substr(at), address + at) : std::nullopt;
       if (found && add_part(block, at, *found, depth, false)) {
         at += size_of(found->kind) - kWord;
       } else if (const std::optional<Range> mapping = mapping_of(word)) {
@@ -207,7 +180,7 @@ class Copier {
     const Word word = number_in(bytes, 0);
     const bool is_string = type().starts_with("std::__cxx11::basic_string<char,");
     const bool has_only_numbers = is_for_numbers(type(), "std::vector<") || is_for_numbers(type(), "std::unique_ptr<");
-    std::optional<Found> found;
+    std::optional<Owner> found;
     if (may_own()) found = find_owner(bytes, variable_.address + at, at == 0 && (is_string || has_only_numbers));
     const bool is_pointer =
         use_.pointers.contains(at) || (type().starts_with("std::unique_ptr<") && variable_.size == kWord);

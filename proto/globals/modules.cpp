@@ -70,7 +70,11 @@ bool is_foreign(std::string_view name) {
 }
 
 std::string Variable::label() const {
-  if (name.empty()) return absl::StrCat(module.loaded.name, "+0x", absl::Hex(address - module.loaded.base));
+  return name.empty() ? absl::StrCat(module.loaded.name, "+0x", absl::Hex(address - module.loaded.base))
+                      : label_of(name);
+}
+
+std::string label_of(std::string_view name) {
   // Compilers add a suffix to some local names.
   const std::string whole(name.substr(0, name.starts_with("_Z") ? name.find('.') : name.size()));
   std::string text = whole.starts_with("_Z") ? detail::demangle(whole.c_str()) : whole;
@@ -161,7 +165,7 @@ void Module::list_variables(Module& all) {
       thread_locals_.push_back({entry.st_value, symbol.size, symbol.name});
     } else if (symbol.name.starts_with("_ZGV")) {
       guards.emplace(symbol.name.substr(4), symbol.address);
-    } else if (!is_foreign_data(symbol.address) && symbol.name.find('$') == std::string_view::npos) {
+    } else if (!is_foreign_data(symbol.address)) {
       found.push_back(symbol);
     }
   }

@@ -42,6 +42,9 @@ struct Variable : Symbol {
   mutable std::atomic<const Baseline*> baseline{nullptr};  // null if it is not known
 };
 
+// Returns the readable form of a mangled name.
+std::string label_of(std::string_view name);
+
 // Returns whether a mangled name belongs to Penstock, to one of the libraries that it uses, or to the compiler.
 bool is_foreign(std::string_view name);
 

@@ -284,11 +284,17 @@ class Search {
     const Word address = fact.target.address;
     if (module.is_foreign_data(address) || !module.import_at(address).empty()) return nullptr;
     auto& [use, size] = pieces_[address];
-    if (fact.kind == Fact::Kind::kLoad) size = std::max(size, fact.size);
+    // The other functions may read these members through a pointer.
+    const bool is_member = is_constructing_ && fact.kind == Fact::Kind::kStore;
+    use.is_loaded |= is_member;
+    if (fact.kind == Fact::Kind::kLoad || is_member) size = std::max(size, fact.size);
     if (address + kWord <= module.data.end && module.code.contains(number_at(address))) add_table(module, address);
     if (is_constructing_) constructed_.insert(address);
     return note(use, fact, 0);
   }
+
+  // A string never has a null pointer, and its second word is its length.
+  static bool is_vector(Word object) { return number_at(object + kWord) >= number_at(object); }
 
   void add_pieces() {
     constexpr Word kUsualStatic = 64;
@@ -297,12 +303,9 @@ class Search {
       auto& [use, loaded_size] = piece;
       Module& module = *module_at(address);
       if (guards_.contains(address) || (address + std::max<Word>(loaded_size, 1) <= covered)) continue;
-      const std::string_view first =
-          std::string_view(module.first_data).substr(std::min(address - module.data.begin, module.first_data.size()));
       Word size = loaded_size != 0 ? loaded_size : kWord;
       const bool is_object = code().destructor_at(module, address).has_value();
-      if (is_object)
-        size = number_in(first, 0) == address + 2 * kWord ? sizeof(std::string) : sizeof(std::vector<char>);
+      if (is_object) size = is_vector(address) ? sizeof(std::vector<char>) : sizeof(std::string);
       if (use.is_indexed && !is_object) size = 4 * kWord;
       size = std::min(size, module.data.end - address);
       use.has_unknown_size = is_object || use.is_indexed || loaded_size == 0;

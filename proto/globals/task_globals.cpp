@@ -218,6 +218,7 @@ class PlanGlobals final : public TaskGlobals {
       if (is_set_up_ || may_be_result) earlier_.emplace_back(each, Baseline::of(*each.variable));
       if (!is_set_up_ && each.variable->is_constructed()) add_generators(each);
     }
+    if (!seeks_thread_locals_) add_thread_local_generators();
     has_checks_ = true;
     return "";
   }
@@ -242,13 +243,17 @@ class PlanGlobals final : public TaskGlobals {
       if (verdict == Generator::Verdict::kSeeded) seeded_.insert(next->name());
       next = verdict == Generator::Verdict::kOpen ? std::next(next) : generators_.erase(next);
     }
-    // The analysis does not follow thread-local variables, and nothing tells when they are constructed.
-    if (!std::exchange(seeks_thread_locals_, false) || !process().has_one_thread || message_.has_entropy() ||
-        process().has_seeded_set_up)
-      return;
+    if (std::exchange(seeks_thread_locals_, false)) add_thread_local_generators();
+  }
+
+  // The analysis does not follow thread-local variables, and nothing tells when they are constructed. So they are known only
+  // after the first task.
+  void add_thread_local_generators() PENSTOCK_REQUIRES(process().mutex) {
+    if (!process().has_one_thread || message_.has_entropy() || process().has_seeded_set_up) return;
     for (const Symbol& each : own_thread_locals()) {
-      for (Generator& twister : Generator::twisters_in(each.range(), detail::demangle(each.name.data())))
-        generators_.push_back(std::move(twister));
+      const std::string name = label_of(each.name);
+      if (seeded_.contains(name)) continue;
+      for (Generator& twister : Generator::twisters_in(each.range(), name)) generators_.push_back(std::move(twister));
     }
   }
 

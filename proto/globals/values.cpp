@@ -6,6 +6,8 @@
 #include <new>
 #include <utility>
 
+#include "proto/globals/containers.hpp"
+
 namespace penstock::proto_globals {
 namespace {
 

@@ -9,11 +9,6 @@
 
 namespace penstock::proto_globals {
 
-inline Word size_of(v1::GlobalBlock::Part::Kind kind) {
-  if (kind == v1::GlobalBlock::Part::POINTER) return kWord;
-  return kind == v1::GlobalBlock::Part::VECTOR ? sizeof(std::vector<char>) : sizeof(std::string);
-}
-
 // Returns whether the sizes and offsets of a block fit each other.
 bool is_sound(const v1::GlobalBlock& block);
 

@@ -15,7 +15,7 @@ add_library(globals_library SHARED library.cpp)
 set_target_properties(globals_library PROPERTIES CXX_VISIBILITY_PRESET default)
 add_library(globals_compare OBJECT compare.cpp)
 target_link_libraries(globals_compare PRIVATE penstock::penstock penstock_warnings)
-penstock_compile_quickly(globals_compare program_header)
+target_compile_options(globals_compare PRIVATE -O0)
 
 # penstock_globals_variant(NAME [CLANG] [KIND kind] COMPILE option... [LINK option...]) builds the cases in one way.
 function(penstock_globals_variant name)

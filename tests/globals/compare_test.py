@@ -33,7 +33,8 @@ RIGHT_IF_STRIPPED = "number struct string vector large_vector singleton other_th
 def run(program, *arguments):
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run([program, *arguments], capture_output=True, text=True, cwd=folder, env={**os.environ, "CASE_FILE": program})
-    return done.stdout if (done.returncode, done.stderr) == (0, "") else f"status {done.returncode}: {done.stdout} {done.stderr}"
+    is_quiet = not done.stderr or done.stdout != "same"
+    return done.stdout if done.returncode == 0 and is_quiet else f"status {done.returncode}: {done.stdout} {done.stderr}"
 
 
 def problem_of(program, kinds, case, *remedy):

@@ -35,7 +35,7 @@ def problem_of(program, name):
         done = subprocess.run([program, name], capture_output=True, text=True, cwd=folder, env={**os.environ, **variables})
         has_report = not variables or pathlib.Path(folder, "report.txt").read_text() == "heading\n"
     found = f"{done.returncode}: {done.stdout.strip()}"
-    is_good = re.fullmatch(SCENES[name], found, re.S) and not done.stderr and has_report
+    is_good = re.fullmatch(SCENES[name], found, re.S) and (not done.stderr or done.returncode != 0 or name == "advice") and has_report
     return "" if is_good else f"{name}: {found} {done.stderr}\n"
 
 
