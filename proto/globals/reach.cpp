@@ -246,8 +246,8 @@ class Search {
     // A compiler may subtract a constant part of an index from the address of an array.
     if (const Variable* const next = module.variable_after(address);
         next != nullptr && next->address - address <= kWord) {
-      if (next->size > 2 * kWord && (!fact.target.is_exact || fact.kind == Fact::Kind::kTake))
-        use_of(*next).is_taken = true;
+      const bool is_inside = fact.kind == Fact::Kind::kTake && (variable == nullptr || variable->address != address);
+      if (next->size > 2 * kWord && (!fact.target.is_exact || is_inside)) use_of(*next).is_taken = true;
     }
     if (variable != nullptr) return note(use_of(*variable), fact, address - variable->address);
     const Symbol* const symbol = module.symbol_at(address);
