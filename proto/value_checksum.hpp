@@ -1,5 +1,5 @@
 // The checksum of a stored value, which tells whether a task has given the same result again. Workers compute it for each
-// large result, so it is several times faster than a copy of the value. It is no protection against an attacker.
+// large result, so it must be about as fast as a copy. It is no protection against an attacker.
 #pragma once
 
 #include <array>

@@ -16,8 +16,6 @@
 namespace penstock::client {
 namespace {
 
-// NOLINTBEGIN(misc-include-cleaner): on_exit() is an extension of glibc in <cstdlib>
-
 struct ExitWork {
   using Key = std::pair<ExitStage, std::uint64_t>;
 
@@ -67,11 +65,8 @@ struct BeforeStatics {
 
 // With glibc, a second call of exit() continues with the remaining handlers, so files are still flushed.
 void exit_with_failure(int status, void* /*nothing*/) {
-  if (is_success(status) && exit_work().failed_process == getpid())
-    std::exit(EXIT_FAILURE);  // NOLINT(concurrency-mt-unsafe)
+  if (is_success(status) && exit_work().failed_process == getpid()) std::exit(EXIT_FAILURE);
 }
-
-// NOLINTEND(misc-include-cleaner)
 
 }  // namespace
 

@@ -18,7 +18,6 @@
 
 #include "tests/client/becomes_true.hpp"
 
-// NOLINTBEGIN(concurrency-mt-unsafe): these programs end with exit()
 namespace penstock::ends_test {
 
 using namespace std::chrono_literals;
@@ -52,7 +51,7 @@ struct ProgramEnd : testing::Test {
 };
 
 template <class Body>
-void returns_from_main(Body body) {
+void returns_from_main(const Body& body) {
   body();
   std::exit(0);
 }
@@ -226,4 +225,3 @@ TEST(LostResults, MayChangeWithAllThatWasMadeOfThemUntilTheyAreUsed) {
 }
 
 }  // namespace penstock::ends_test
-// NOLINTEND(concurrency-mt-unsafe)

@@ -14,7 +14,6 @@
 
 namespace penstock::packed_test {
 
-// NOLINTBEGIN(modernize-avoid-c-arrays): records of C have them
 enum class Mode : std::uint8_t { kOff, kSlow, kFast };
 struct Point {
   float x;
@@ -52,7 +51,6 @@ struct __attribute__((packed)) Large {
   char tag;
   double samples[20'000];
 };
-// NOLINTEND(modernize-avoid-c-arrays)
 
 struct Flags {
   unsigned small : 3;

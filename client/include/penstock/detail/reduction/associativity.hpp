@@ -139,8 +139,7 @@ class AssociativityCheck<T, Combine> {
       const T last_two = combined(*second_, third);
       judge_.compare(numbers_of(first_two), numbers_of(combined(first_two, third)), numbers_of(last_two),
                      numbers_of(combined(*first_, last_two)));
-    } catch (
-        ...) {  // NOLINT(bugprone-empty-catch): a checked sum may overflow in a grouping that the call does not need
+    } catch (...) {  // A checked sum may overflow in a grouping that the call does not need
     }
   }
 
