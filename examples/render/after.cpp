@@ -104,8 +104,7 @@ int main(int argc, char** argv) try {
                        std::make_shared<Slit>(std::make_shared<Ring>(0.55, 0.55, 0.17))};
 
   std::string image = "P6 " + std::to_string(settings.size) + " " + std::to_string(settings.size) + " 255\n";
-  const auto client = penstock::Client::from_environment({.client = {.threads_per_process = 1}});
-  client.set_up([](const Settings& given) { settings = given; }, settings);
+  const auto client = penstock::Client::from_environment();
   image = client.transform_reduce(std::views::iota(0, settings.size), image, std::plus<>(), render_row, scene, palette);
   std::cout << image;
 } catch (const std::exception& error) {
