@@ -1,5 +1,7 @@
 #include "worker/driver.hpp"
 
+#include "penstock/detail/tasks/task_context.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -358,9 +360,11 @@ Driver::TimePoint Driver::check_time(TimePoint now) {
 }
 
 void Driver::give_up_running_tasks(const Failure& failure) {
+  const std::stop_source* const own_task = detail::task_context().stop;
   Round round(*this);
   for (std::uint32_t thread = 0; thread < slots_.size(); ++thread) {
     Slot& slot = slots_[thread];
+    if (own_task != nullptr && own_task != &slot.job.stop) continue;
     if (!slot.assigned || slot.waits || std::exchange(slot.lost, true)) continue;
     ++lost_threads_;
     last_lost_task_ = slot.job.plan->functions;

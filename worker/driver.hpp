@@ -207,7 +207,8 @@ class Driver {
   // without one.
   void wants_on(std::uint32_t thread);
 
-  // Fails the running tasks, of which one cannot continue. Their threads count as lost.
+  // Fails the task of the calling thread, which cannot continue. Another thread fails all running tasks, because any of them may
+  // have started it. Their threads count as lost.
   void give_up_running_tasks(const Failure& failure);
 
   // ---- for the owner ----

@@ -9,7 +9,7 @@ namespace penstock {
 
 void init() {
   if (!detail::note_init()) return;
-  proto_globals::take_baselines(/*is_at_start=*/true);
+  proto_globals::note_start_of_program();
   worker::leave_orphans_to_parent();
   if (worker::started_as_worker()) worker::run_worker_process();
 }

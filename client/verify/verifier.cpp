@@ -216,9 +216,8 @@ bool Verifier::check_one(const Check& task, const detail::BoundPlan& plan, std::
   }
   log().warn(
       "PENSTOCK_VERIFY: '{}' gives a different result on a worker. For {}, it {} there, but in this program it {}. The "
-      "usual causes are global variables that only main() sets (use Client::set_up()), seeds of random numbers (derive "
-      "them from the element), relative paths (make them absolute), and code that is not safe for threads (set "
-      "ClientOptions::threads_per_process to 1){}{}",
+      "usual causes are measured times in the result, random numbers (seed them from the element), and global "
+      "variables that earlier tasks have changed{}{}",
       detail::printable(label), detail::printable(difference->input), detail::printable(difference->on_worker),
       detail::printable(difference->here), has_set_ups ? kNoteOfSetUps : "",
       is_last ? ". Further tasks of this function are not checked" : "");

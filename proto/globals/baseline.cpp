@@ -13,6 +13,7 @@
 #include <optional>
 
 #include "proto/globals/containers.hpp"
+#include "runtime/tasks/extension.hpp"
 
 namespace penstock::proto_globals {
 namespace {
@@ -90,22 +91,6 @@ class BlockFinder {
   std::set<Word> seen_;
 };
 
-std::string find_emptied_file() {
-  for (FILE* const stream : open_streams()) {
-    const int file = fileno(stream);
-    const int flags = fcntl(file, F_GETFL);
-    struct stat status {};
-    if (file <= STDERR_FILENO || fstat(file, &status) != 0 || !S_ISREG(status.st_mode) || status.st_nlink == 0)
-      continue;
-    const int mode = flags & (O_ACCMODE | O_APPEND);
-    std::error_code unknown;
-    std::string path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(file), unknown);
-    const bool is_of_this_process = path.find(std::to_string(getpid()), path.rfind('/')) != std::string::npos;
-    if ((mode == O_WRONLY || (mode == O_RDWR && status.st_size == 0)) && !is_of_this_process) return path;
-  }
-  return "";
-}
-
 std::string& emptied_file() {
   static auto& path = *new std::string;
   return path;
@@ -116,6 +101,20 @@ void renew_baseline(const Variable& variable, bool is_at_start) {
   auto* const baseline = new Baseline(Baseline::of(variable));
   baseline->is_complete = baseline->is_complete && is_at_start;
   variable.baseline = baseline;
+}
+
+void renew_baselines(Module& module, bool is_at_start) {
+  constexpr Word kMostOfStripped = Word{1} << 20;
+  if (module.is_stripped())
+    module.first_data = bytes_at(module.data.begin, std::min(module.data.end - module.data.begin, kMostOfStripped));
+  for (const Variable& variable : module.variables()) {
+    if (variable.is_constructed()) renew_baseline(variable, is_at_start);
+  }
+}
+
+// An extension never calls init(). The linker puts this initialiser after those of its own sources.
+[[gnu::constructor]] void note_start_of_extension() {
+  if (detail::is_in_extension()) take_baselines(/*is_at_start=*/true);
 }
 
 constinit std::atomic<bool> has_seen_construction{false};
@@ -185,20 +184,33 @@ std::set<Word> Baseline::changed_roots() const {
 }
 
 void take_baselines(bool is_at_start) {
-  constexpr Word kMostOfStripped = Word{1} << 20;
-  if (is_at_start && first_module() == nullptr) emptied_file() = find_emptied_file();
-  for (Module* const module : update_modules()) {
-    if (module->is_stripped())
-      module->first_data =
-          bytes_at(module->data.begin, std::min(module->data.end - module->data.begin, kMostOfStripped));
-    for (const Variable& variable : module->variables()) {
-      if (variable.is_constructed()) renew_baseline(variable, is_at_start);
-    }
-  }
+  for (Module* const module : update_modules()) renew_baselines(*module, is_at_start);
+}
+
+void note_start_of_program() {
+  emptied_file() = find_emptied_file();
+  update_modules();
+  for (Module* module = first_module(); module != nullptr; module = module->next) renew_baselines(*module, true);
 }
 
 // Penstock has constructed static variables of its own before anyone asks.
 bool notices_constructions() { return has_seen_construction.load(std::memory_order_relaxed); }
+
+std::string find_emptied_file() {
+  for (FILE* const stream : open_streams()) {
+    const int file = fileno(stream);
+    const int flags = fcntl(file, F_GETFL);
+    struct stat status {};
+    if (file <= STDERR_FILENO || fstat(file, &status) != 0 || !S_ISREG(status.st_mode) || status.st_nlink == 0)
+      continue;
+    const int mode = flags & (O_ACCMODE | O_APPEND);
+    std::error_code unknown;
+    std::string path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(file), unknown);
+    const bool is_of_this_process = path.find(std::to_string(getpid()), path.rfind('/')) != std::string::npos;
+    if ((mode == O_WRONLY || (mode == O_RDWR && status.st_size == 0)) && !is_of_this_process) return path;
+  }
+  return "";
+}
 
 const std::string& file_emptied_before_start() { return emptied_file(); }
 

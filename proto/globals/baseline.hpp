@@ -33,6 +33,8 @@ struct Baseline {
   bool is_descriptor = false;
 };
 
+// init() calls this. It takes the baselines of all modules.
+void note_start_of_program();
 // Takes the baselines of the modules that have none yet. `is_at_start` says that main() cannot have changed them.
 void take_baselines(bool is_at_start);
 
@@ -42,8 +44,9 @@ extern constinit std::atomic<void (*)(Word guard)> on_construction;
 // Returns false if the linker has preferred a static libstdc++, so that `on_construction` is never called.
 bool notices_constructions();
 
-// Returns the path of a file that this process has emptied for writing before init(), or an empty text. Each worker would
-// empty it again.
+// Returns the path of a file that this process has emptied and still has open, or an empty text.
+std::string find_emptied_file();
+// The same for the time of init(). Each worker would empty that file again.
 const std::string& file_emptied_before_start();
 
 }  // namespace penstock::proto_globals

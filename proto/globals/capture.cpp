@@ -5,7 +5,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <chrono>
 #include <fstream>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -32,8 +35,8 @@ bool is_for_numbers(std::string_view name, std::string_view of_template) {
            "unsigned long", "long long", "unsigned long long", "float", "double"});
 }
 
-// The program may hold a mutex while it submits. Such a mutex of glibc names a thread of this process as its owner.
-bool is_locked_mutex(std::string_view bytes) {
+// A locked mutex of glibc names a thread of this process as its owner.
+bool looks_locked(std::string_view bytes) {
   const auto mutex = number_in<pthread_mutex_t>(bytes, 0).__data;
   return (mutex.__lock == 1 || mutex.__lock == 2) && mutex.__nusers >= 1 && mutex.__owner > 0 && mutex.__kind <= 2 &&
          mutex.__list.__next == nullptr && mutex.__list.__prev == nullptr && mutex.__spins == 0 &&
@@ -99,7 +102,7 @@ class Copier {
 
   void refuse() {
     to_.message.clear_value();
-    to_.refusal = cannot_be_sent(variable_.label());
+    to_.is_refused = true;
   }
 
   // Only an object with a destructor can own a string or a vector.
@@ -130,10 +133,13 @@ class Copier {
     }
     // Neither addresses nor the unused end of a string are sent.
     const bool is_string = found.kind == Part::STRING || found.kind == Part::SHORT_STRING;
+    const std::array<Word, 5> bits{0, 0, number_in(bytes, at + 2 * kWord) - found.address,
+                                   number_in<unsigned>(bytes, at + 3 * kWord), 0};
     std::fill_n(&bytes[at], is_string ? kWord : size_of(found.kind), '\0');
+    if (found.kind == Part::BITS) std::memcpy(&bytes[at], bits.data(), sizeof bits);
     const Word used = found.kind == Part::SHORT_STRING ? 2 * kWord + found.used : 3 * kWord;
     if (is_string) std::fill_n(&bytes[at + used], sizeof(std::string) - used, '\0');
-    to_.message.set_has_vector(to_.message.has_vector() || found.kind == Part::VECTOR);
+    to_.message.set_has_vector(to_.message.has_vector() || found.kind == Part::VECTOR || found.kind == Part::BITS);
     to_.message.set_has_pointer(to_.message.has_pointer() || found.kind == Part::POINTER);
     *to.add_parts() = std::move(part);
     return true;
@@ -181,24 +187,28 @@ class Copier {
     const bool is_string = type().starts_with("std::__cxx11::basic_string<char,");
     const bool has_only_numbers = is_for_numbers(type(), "std::vector<") || is_for_numbers(type(), "std::unique_ptr<");
     std::optional<Owner> found;
-    if (may_own()) found = find_owner(bytes, variable_.address + at, at == 0 && (is_string || has_only_numbers));
+    if (type().starts_with("std::vector<bool,") || type().starts_with("std::_Bvector_base<")) {
+      if (at == 0) found = owner_of_bits(bytes);
+    } else if (may_own())
+      found = find_owner(bytes, variable_.address + at, at == 0 && (is_string || has_only_numbers));
     const bool is_pointer =
         use_.pointers.contains(at) || (type().starts_with("std::unique_ptr<") && variable_.size == kWord);
     // The nodes of a container point to each other, so one of them alone is of no use.
     if (!found && is_pointer && may_follow_pointers_ && (!may_own() || variable_.size == kWord)) {
       if (const Word size = size_of_block(word)) found = {Part::POINTER, word, size, size};
     }
-    if (!found || !add_part(block, at, *found, 0, has_only_numbers)) return 0;
-    if (found->kind != Part::SHORT_STRING) to_.blocks.push_back(word);
+    if (!found || !add_part(block, at, *found, 0, has_only_numbers || found->kind == Part::BITS)) return 0;
+    if (found->kind != Part::SHORT_STRING) to_.blocks.push_back({word, word + found->capacity + 1});
     return size_of(found->kind);
   }
 
   // Returns the size of the lock or log at this offset, or 0.
-  Word size_of_own_member(std::string_view bytes, Word at) const {
+  Word size_of_own_member(std::string_view bytes, Word at) {
     if (const auto lock = use_.locks.find(at); lock != use_.locks.end())
       return std::min(lock->second, bytes.size() - at);
     if (baseline_ != nullptr && std::ranges::count(baseline_->logs, at, &Range::begin) > 0) return sizeof(std::filebuf);
-    return number_in<unsigned>(bytes, at) - 1 < 2 && is_locked_mutex(bytes.substr(at)) ? sizeof(pthread_mutex_t) : 0;
+    to_.looks_locked |= use_.may_have_mutex && number_in<unsigned>(bytes, at) - 1 < 2 && looks_locked(bytes.substr(at));
+    return 0;
   }
 
   // The worker keeps its own bytes for locks and logs. It also keeps each address that is still that of the baseline, such as a
@@ -267,7 +277,13 @@ Capture capture(const Variable& variable, const Use& use) {
   // The guard comes first, so that a construction at the same time is noticed later.
   const std::string guard = bytes_at(variable.guard, variable.guard != 0 ? 1 : 0);
   const bool is_constructed = guard.empty() || guard[0] != '\0';
-  if (is_constructed) Copier(variable, use, captured).run();
+  // Another thread may hold a mutex in the variable for a moment.
+  constexpr int kMostAttempts = 200;
+  for (int attempt = 1; is_constructed; ++attempt) {
+    Copier(variable, use, captured = {}).run();
+    if (!captured.looks_locked || attempt == kMostAttempts) break;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
   if (!is_constructed) captured.trace.add(variable.guard, guard);
   v1::GlobalVariable& message = captured.message;
   message.set_is_initial(message.is_initial() || !is_constructed);
@@ -282,6 +298,14 @@ Capture capture(const Variable& variable, const Use& use) {
   message.set_has_destructor(destructor.has_value());
   if (type.starts_with("std::__cxx11::basic_string<char,")) message.set_type(v1::GlobalVariable::STRING);
   if (is_for_numbers(type, "std::vector<")) message.set_type(v1::GlobalVariable::VECTOR_OF_NUMBERS);
+  if (use.is_handle || (type.starts_with("std::basic_") && type.find("fstream<") != std::string::npos))
+    message.set_type(v1::GlobalVariable::STREAM);
+  if (captured.is_refused) message.set_refusal(cannot_be_sent(message));
+  if (captured.looks_locked) {
+    message.set_refusal(absl::StrCat("it uses the global variable '", message.name(),
+                                     "', which seems to contain a locked mutex. Unlock that before you submit the "
+                                     "task, or pass the value as an argument"));
+  }
   return captured;
 }
 
@@ -292,17 +316,35 @@ std::string line_of_set_up(const std::string& name) {
   return absl::StrCat("client.set_up([](const auto& given) { ", value, " = given; }, ", value, ");");
 }
 
-std::string cannot_be_sent(const std::string& name) {
+std::string cannot_be_sent(const v1::GlobalVariable& variable) {
+  const std::string& name = variable.name();
   const std::string beginning =
-      absl::StrCat("it uses the global variable '", name, "', which the program has changed after init()");
+      absl::StrCat("it uses the global variable '", name, "', which the program has changed after ");
+  if (variable.outdates_set_up()) {
+    return absl::StrCat(beginning, "set_up() has sent it. Send it again after each change:\n    ", line_of_set_up(name),
+                        "\nIf it is only a cache, let a function of set_up() without arguments clear it instead");
+  }
   if (name.find("+0x") != std::string::npos) {
     return beginning +
-           ". The program is stripped, so the size of that variable is unknown. Do not strip the program, or "
+           "init(). The program is stripped, so the size of that variable is unknown. Do not strip the program, or "
            "pass the value as an argument of the task";
   }
+  if (variable.type() == v1::GlobalVariable::STREAM) {
+    return beginning +
+           "init(). An open file cannot be sent. If the task writes to it, return the values, and write them in "
+           "main(). Otherwise open it in each worker: client.set_up(open_the_file, path);";
+  }
+  if (variable.has_destructor()) {
+    return absl::StrCat(
+        beginning,
+        "init(). It is not made of numbers, strings and vectors alone, so send it before the first task:\n    ",
+        line_of_set_up(name),
+        "\nIf it cannot be copied, let a function build it in each worker: client.set_up(function, arguments...);");
+  }
   return absl::StrCat(
-      beginning, ", and which is not made of numbers, strings and vectors alone. Send it before the first task:\n    ",
-      line_of_set_up(name), "\nIf it is a pointer or a file, pass the function that prepares it to set_up() instead");
+      beginning,
+      "init(). It has a pointer, which means nothing in another process. Move the code that sets it into a function, "
+      "and call that in each worker too:\n    client.set_up(function, arguments...);");
 }
 
 }  // namespace penstock::proto_globals

@@ -14,9 +14,10 @@ namespace penstock::proto_globals {
 struct Capture {
   v1::GlobalVariable message;  // without the use of the variable
   Trace trace;
-  std::vector<Word> blocks;   // to which the variable itself points, and which travel with it
+  std::vector<Range> blocks;  // to which the variable itself points, and which travel with it
   std::vector<Word> targets;  // the addresses in it that are the same in all processes
-  std::string refusal;        // why no task may run that can reach the variable; mostly empty
+  bool is_refused = false;
+  bool looks_locked = false;  // it may contain a locked mutex
 };
 
 Capture capture(const Variable& variable, const Use& use);
@@ -24,6 +25,6 @@ Capture capture(const Variable& variable, const Use& use);
 // Returns the call that sends a variable.
 std::string line_of_set_up(const std::string& name);
 // Returns the error for a variable that cannot be sent, with the line of set_up() that sends it.
-std::string cannot_be_sent(const std::string& name);
+std::string cannot_be_sent(const v1::GlobalVariable& variable);
 
 }  // namespace penstock::proto_globals

@@ -21,7 +21,16 @@ struct Owner {
 
 inline Word size_of(v1::GlobalBlock::Part::Kind kind) {
   if (kind == v1::GlobalBlock::Part::POINTER) return kWord;
+  if (kind == v1::GlobalBlock::Part::BITS) return sizeof(std::vector<bool>);
   return kind == v1::GlobalBlock::Part::VECTOR ? sizeof(std::vector<char>) : sizeof(std::string);
+}
+
+// A std::vector<bool> has the addresses of its first and its last word, each with the number of a bit, and the end of its block.
+inline Owner owner_of_bits(std::string_view bytes) {
+  const Word first = number_in(bytes, 0);
+  const Word last_word = number_in<unsigned>(bytes, 3 * kWord) != 0 ? kWord : 0;
+  return {v1::GlobalBlock::Part::BITS, first, number_in(bytes, 2 * kWord) - first + last_word,
+          number_in(bytes, 4 * kWord) - first};
 }
 
 // `bytes` are those at `address`. A short string points into itself. Otherwise the allocator must confirm both the beginning and

@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <map>
+#include <set>
 
 namespace penstock::proto_globals {
 namespace {
@@ -25,6 +26,10 @@ class Interpreter {
       if (!falls_through && jumped != at_targets_.end()) now = {};
       if (!falls_through && jumped == at_targets_.end()) merge(now = at_switch_, before_jump_);
       if (jumped != at_targets_.end()) merge(now, jumped->second);
+      if (jumped != at_targets_.end() || each.chooses || each.flow != Flow::kNext) {
+        loaded_.clear();
+        has_scrambled_ = false;
+      }
       step(each, now, out);
       falls_through = each.flow != Flow::kJump && each.flow != Flow::kReturn;
       if (each.flow == Flow::kJump) before_jump_ = now;
@@ -60,21 +65,25 @@ class Interpreter {
   }
 
   // Returns what a load gives.
-  Known access(const Instruction& each, const Known& sum, FunctionFacts& out) const {
+  Known access(const Instruction& each, const Known& sum, FunctionFacts& out) {
     if (sum.address == 0) {
-      if (sum.loaded_from != 0) out.facts.push_back({Fact::Kind::kDereference, {sum.loaded_from}});
+      if (sum.loaded_from != 0) out.push_back({Fact::Kind::kDereference, {sum.loaded_from}});
       return {};
     }
     const bool is_constant = sum.is_exact && each.size == kWord && constants_.contains(sum.address);
     if (is_constant) {
       // The table of the dynamic linker has the addresses of functions and variables.
       const Known value{number_at(sum.address), sum.address};
-      if (each.flow == Flow::kNext) out.facts.push_back({Fact::Kind::kTake, value});
+      if (each.flow == Flow::kNext) out.push_back({Fact::Kind::kTake, value});
       return value;
     }
-    const auto add = [&](Fact::Kind kind) { out.facts.push_back({kind, {sum.address, 0, sum.is_exact}, each.size}); };
+    const auto add = [&](Fact::Kind kind) { out.push_back({kind, {sum.address, 0, sum.is_exact}, each.size}); };
     if (each.effect == Effect::kLoad || each.effect == Effect::kModify) add(Fact::Kind::kLoad);
-    if (each.effect == Effect::kStore) add(Fact::Kind::kStore);
+    if (each.effect == Effect::kLoad) loaded_.insert(sum.address);
+    if (each.effect == Effect::kStore) {
+      add(Fact::Kind::kStore);
+      out.back().scrambles = has_scrambled_ && each.stores_integer && sum.is_exact && loaded_.contains(sum.address);
+    }
     if (each.effect == Effect::kCount || each.effect == Effect::kModify) add(Fact::Kind::kCount);
     return sum.is_exact ? Known{0, sum.address} : Known{};
   }
@@ -84,23 +93,24 @@ class Interpreter {
     if (each.flow != Flow::kCall && stays) {
       has_jumped_back_ |= merge(at_targets_[target.address], now) && target.address <= each.address;
     } else if (!target.is_empty() && target.is_exact) {
-      out.facts.push_back({Fact::Kind::kCall, target, 0, {now[0], now[1]}});
+      out.push_back({Fact::Kind::kCall, target, 0, {now[0], now[1]}});
     } else if (each.flow == Flow::kJump) {
       at_switch_ = now;
     }
   }
 
   void step(const Instruction& each, Registers& now, FunctionFacts& out) {
-    out.scrambles |= each.scrambles;
-    if (module_.contains(each.constant)) out.facts.push_back({Fact::Kind::kTake, {each.constant}});
+    has_scrambled_ |= each.scrambles;
+    if (module_.contains(each.constant)) out.push_back({Fact::Kind::kTake, {each.constant}});
     Known value = each.effect != Effect::kNone ? sum_of(each, now) : Known{};
     if (each.effect == Effect::kCompute) {
       if (each.flow == Flow::kNext && value.address != 0 && (each.offset != 0 || each.base != kNoRegister))
-        out.facts.push_back({Fact::Kind::kTake, {value.address, 0, value.is_exact}});
+        out.push_back({Fact::Kind::kTake, {value.address, 0, value.is_exact}});
     } else if (each.effect != Effect::kNone && each.effect != Effect::kPage) {
       value = access(each, value, out);
     }
     if (each.flow != Flow::kNext && each.flow != Flow::kReturn) jump(each, value, now, out);
+    if (Known& base = now.at(each.base); base.address != 0) base.address += each.step;
     for (std::uint64_t left = each.overwritten; left != 0; left &= left - 1) now.at(std::countr_zero(left)) = {};
     if (each.result != kNoRegister) now.at(each.result) = value;
   }
@@ -112,6 +122,9 @@ class Interpreter {
   Registers at_switch_{};
   Registers before_jump_{};
   bool has_jumped_back_ = false;
+  // These two describe the instructions since the last condition or jump.
+  std::set<Word> loaded_;
+  bool has_scrambled_ = false;
 };
 
 }  // namespace

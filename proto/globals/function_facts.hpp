@@ -10,7 +10,7 @@
 
 namespace penstock::proto_globals {
 
-// What is known about the contents of a register.
+// Describes the contents of a register.
 struct Known {
   Word address = 0;      // it has this address
   Word loaded_from = 0;  // it was loaded from this address
@@ -34,12 +34,11 @@ struct Fact {
   Known target;
   Word size = 0;  // of a load or store
   std::array<Known, 2> arguments = {};
+  // A store that puts a scrambled form of the old value back, without a condition, as a random generator does.
+  bool scrambles = false;
 };
 
-struct FunctionFacts {
-  std::vector<Fact> facts;  // in the order of the code
-  bool scrambles = false;   // as in Instruction
-};
+using FunctionFacts = std::vector<Fact>;  // in the order of the code
 
 // Only addresses in `module` count, and those that the function loads from `constants`, which must be readable.
 FunctionFacts facts_of(std::span<const Instruction> function, Range module, Range constants);

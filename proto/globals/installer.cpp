@@ -1,5 +1,6 @@
 #include "proto/globals/installer.hpp"
 
+#include <ctime>
 #include <utility>
 
 #include "penstock/detail/tasks/shared_values.hpp"
@@ -10,6 +11,19 @@
 #include "proto/globals/traps.hpp"
 
 namespace penstock::proto_globals {
+namespace {
+
+bool is_generator(const SentVariable& sent) {
+  return sent.message->is_generator() || !Generator::twisters_in(sent.variable->range(), "").empty();
+}
+
+// An unused engine begins with its seed. If that is time(), other processes have started in the same second.
+bool is_recent_time(Word seed) {
+  constexpr Word kMonth = Word{30} * 24 * 3600;
+  return static_cast<Word>(std::time(nullptr)) - seed < kMonth;
+}
+
+}  // namespace
 
 std::shared_ptr<const v1::GlobalBlock> value_of(const v1::GlobalVariable& message) {
   std::shared_ptr<const v1::GlobalBlock> value;
@@ -53,19 +67,24 @@ std::string Installer::install(const SentVariable& sent, bool frees) {
   const Variable& variable = *sent.variable;
   if (has(sent)) return "";
   const bool is_whole = message.addresses().empty() && message.refusal().empty();
-  if (const auto found = states_.find(&variable); found != states_.end() && found->second.is_of_set_up && !is_whole) {
+  if (const auto found = states_.find(&variable);
+      found != states_.end() && found->second.is_of_set_up &&
+      ((!is_whole && !message.outdates_set_up()) || (found->second.is_unique && is_generator(sent)))) {
     found->second.version = message.version();
     return "";
   }
   if (!message.refusal().empty()) return message.refusal();
   const std::shared_ptr<const v1::GlobalBlock> value = value_of(message);
-  if (!set_traps(message)) return cannot_be_sent(message.name());
+  if (!set_traps(message)) return cannot_be_sent(message);
   State& state = states_[&variable];
-  state.written.undo(frees);
-  state = {.version = message.version(), .is_of_set_up = state.is_of_set_up};
+  const bool replaces = value && !message.is_initial() && variable.is_constructed();
+  if (!replaces) state.written.undo(frees);
+  state = {.version = message.version(),
+           .written = std::move(state.written),
+           .is_of_set_up = state.is_of_set_up && is_whole};
   if (!value) return "";
   if (variable.is_constructed()) {
-    write(sent, *value, state);
+    write(sent, *value, state, frees);
     if (message.is_in_static() && !message.is_initial()) state.waiting = value;
   } else if (notices_constructions()) {
     state.waiting = value;
@@ -79,19 +98,18 @@ std::string Installer::install(const SentVariable& sent, bool frees) {
 }
 
 // An initial value is only written if it differs, as one from the environment may. A generator or a counter keeps its own.
-void Installer::write(const SentVariable& sent, const v1::GlobalBlock& value, State& state) {
+void Installer::write(const SentVariable& sent, const v1::GlobalBlock& value, State& state, bool frees) {
   const Variable& variable = *sent.variable;
   if (sent.message->is_initial()) {
     const Baseline* const baseline = variable.baseline;
     if (state.is_of_set_up || (baseline != nullptr && !baseline->is_current(variable)) ||
         has_value(variable.address, value))
       return;
-    state.is_unique = sent.message->is_assigned() || sent.message->is_generator() ||
-                      !Generator::twisters_in(variable.range(), "").empty();
+    state.is_unique = is_generator(sent) ? !is_recent_time(number_at(variable.address)) : sent.message->is_assigned();
     if (state.is_unique) return;
     state.was_different = true;
   }
-  state.written.write(variable.address, value);
+  state.written.write(variable.address, value, frees);
 }
 
 void Installer::note_construction(const SentVariable& sent) {
@@ -103,7 +121,7 @@ void Installer::note_construction(const SentVariable& sent) {
   const std::shared_ptr<const v1::GlobalBlock> value =
       sent.message->is_in_static() ? state.waiting : std::move(state.waiting);
   state.written = {};
-  write(sent, *value, state);
+  write(sent, *value, state, /*frees=*/false);
 }
 
 void Installer::leave_to_set_up(const SentVariable& sent, bool has_entropy) {

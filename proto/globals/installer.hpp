@@ -54,7 +54,7 @@ class Installer {
     bool was_different = false;
   };
 
-  static void write(const SentVariable& sent, const v1::GlobalBlock& value, State& state);
+  static void write(const SentVariable& sent, const v1::GlobalBlock& value, State& state, bool frees);
 
   std::map<const Variable*, State> states_;
   std::map<std::pair<Word, Word>, Variable> pieces_;  // of a stripped module, by address and size

@@ -96,6 +96,8 @@ Instruction describe_x86(const cs_insn& from) {
   const bool is_move = name == "mov" || name == "movabs" || name == "movsxd";
   if (to.flow == Flow::kNext && name != "cmp" && name != "test" && name != "push") to.overwritten |= bit_of(first);
   if (last.type == X86_OP_IMM) to.constant = static_cast<Word>(last.imm);
+  to.stores_integer = source != kNoRegister;
+  to.chooses = name.starts_with("cmov");
   to.scrambles = name == "imul" || name == "mul" || (name == "xor" && source != first);
   if (is_move || name == "lea") to.result = first;
   if (const auto memory = std::ranges::find(operands, X86_OP_MEM, &cs_x86_op::type); memory != operands.end()) {
@@ -132,7 +134,8 @@ Instruction guess_x86(std::string_view code, Word address) {
 
 int arm_register(unsigned name) {
   if (name >= ARM64_REG_X0 && name <= ARM64_REG_X28) return static_cast<int>(name - ARM64_REG_X0);
-  if (name >= ARM64_REG_W0 && name <= ARM64_REG_W28) return static_cast<int>(name - ARM64_REG_W0);
+  if (name >= ARM64_REG_W0 && name <= ARM64_REG_W30) return static_cast<int>(name - ARM64_REG_W0);
+  if (name == ARM64_REG_X29 || name == ARM64_REG_X30) return name == ARM64_REG_X29 ? 29 : 30;
   return kNoRegister;
 }
 
@@ -145,7 +148,7 @@ Word size_of_arm_access(std::string_view name, char first_register) {
 }
 
 Instruction describe_arm(const cs_insn& from) {
-  constexpr std::uint64_t kLostInCalls = 0x7FFFF;
+  constexpr std::uint64_t kLostInCalls = 0x4007FFFF;
   const std::string_view name = from.mnemonic;
   const std::span operands(from.detail->arm64.operands, from.detail->arm64.op_count);
   const auto register_at = [&](std::size_t i) {
@@ -168,6 +171,8 @@ Instruction describe_arm(const cs_insn& from) {
   }
   if (!begins_with_any(name, {"st", "cmp", "cmn", "ccm", "tst"}))
     to.overwritten = bit_of(register_at(0)) | (is_pair ? bit_of(register_at(1)) : 0);
+  to.stores_integer = register_at(0) != kNoRegister;
+  to.chooses = name.starts_with("cs");
   to.scrambles = name == "eor" || name == "mul" || name == "madd" || name == "umulh";
   if (const auto memory = std::ranges::find(operands, ARM64_OP_MEM, &cs_arm64_op::type); memory != operands.end()) {
     to.effect = name.starts_with("st") ? Effect::kStore : Effect::kLoad;
@@ -176,6 +181,7 @@ Instruction describe_arm(const cs_insn& from) {
     to.offset = static_cast<Word>(memory->mem.disp);
     to.size = size_of_arm_access(name, from.op_str[0]) * (is_pair ? 2 : 1);
     if (to.effect == Effect::kLoad) to.result = register_at(0);
+    if (from.detail->arm64.writeback) to.step = to.offset + number;
   } else if (name == "adrp" || name == "adr" || name == "mov" || name == "add" || (name == "sub" && number != 0)) {
     to.effect = name == "adrp" ? Effect::kPage : Effect::kCompute;
     to.result = register_at(0);

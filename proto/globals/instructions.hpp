@@ -45,7 +45,10 @@ struct Instruction {
   int result = kNoRegister;
   std::uint64_t overwritten = 0;  // one bit for each register
   Word constant = 0;              // a number in the instruction besides the sum
-  bool scrambles = false;         // it multiplies, or takes the exclusive or of two registers
+  Word step = 0;                  // it adds this to its base register afterwards
+  bool stores_integer = false;
+  bool chooses = false;    // it is a conditional move
+  bool scrambles = false;  // it multiplies, or takes the exclusive or of two registers
 };
 
 // Returns why Capstone cannot be used, or an empty text.

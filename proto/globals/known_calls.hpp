@@ -34,10 +34,10 @@ class KnownCall {
     return has({"open", "fstream", "filesystem", "localtime", "mktime", "spawn"}) ||
            is({"stat", "stat64", "access", "getcwd", "mkdir", "rename", "remove", "system", "fork"});
   }
+  // time() is missing, because processes that start together get the same value.
   bool gives_entropy() const {
-    return has({"random_device", "_clock3now"}) ||
-           is({"time", "clock", "clock_gettime", "gettimeofday", "getpid", "gettid", "pthread_self", "getrandom",
-               "getentropy", "rand", "random"});
+    return has({"random_device", "_clock3now"}) || is({"clock_gettime", "gettimeofday", "getpid", "gettid",
+                                                       "pthread_self", "getrandom", "getentropy", "rand", "random"});
   }
 
   // The next functions describe its first argument.
@@ -51,6 +51,13 @@ class KnownCall {
     if (begins({"pthread_mutex_", "_ZNSt5mutex", "_ZNSt15recursive_mutex"})) return sizeof(pthread_mutex_t);
     if (begins({"pthread_rwlock_", "_ZNSt12shared_mutex"})) return sizeof(pthread_rwlock_t);
     return begins({"pthread_cond_", "_ZNSt18condition_variable"}) ? sizeof(std::condition_variable) : 0;
+  }
+
+  // The same for the second argument, if the function is the constructor of a std::lock_guard or its like.
+  Word size_of_guarded_lock() const {
+    const bool is_guard =
+        begins({"_ZNSt10lock_guardISt5mutexEC", "_ZNSt11unique_lockISt5mutexEC", "_ZNSt11scoped_lockIJSt5mutexEEC"});
+    return is_guard && has({"ERS0_"}) ? sizeof(pthread_mutex_t) : 0;
   }
 
   // It draws from a std::default_random_engine or its like, which is one of its first two arguments.

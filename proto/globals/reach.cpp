@@ -31,7 +31,7 @@ class Code {
     if (!is_new) return facts;
     facts = facts_of(decode({static_cast<const char*>(pointer_to(function.address)), function.size}, function.address),
                      module.whole, module.relocated);
-    for (const Fact& fact : facts.facts) {
+    for (const Fact& fact : facts) {
       if (fact.kind == Fact::Kind::kCall && callee(module, fact.target).name == "__cxa_atexit")
         note_destructor(module, fact.arguments[0], fact.arguments[1].address);
     }
@@ -45,7 +45,7 @@ class Code {
       return {module.is_stub(bound) ? address_of(dlsym(RTLD_DEFAULT, name.data())) : bound, name};
     }
     if (module.is_stub(target.address)) {
-      for (const Fact& fact : facts(module, {target.address, kStubBytes}).facts) {
+      for (const Fact& fact : facts(module, {target.address, kStubBytes})) {
         if (fact.kind == Fact::Kind::kCall && fact.target.loaded_from != 0) return callee(module, fact.target);
       }
       return {};
@@ -74,7 +74,7 @@ class Code {
     const bool may_be_one =
         function->name.empty() || KnownCall(function->name).has({"__static_init", "_global_var_init"});
     if (!is_first && !may_be_one) return;
-    for (const Fact& fact : facts(module, *function).facts) {
+    for (const Fact& fact : facts(module, *function)) {
       if (is_first && fact.kind == Fact::Kind::kCall) search_initialiser(module, fact.target.address, false);
     }
   }
@@ -85,7 +85,7 @@ class Code {
     // The destructor of an array has no argument.
     const Symbol* const code = module.code.contains(function.address) ? module.symbol_at(function.address) : nullptr;
     if (code == nullptr || !KnownCall(code->name).has({"__tcf", "__cxx_global_array_dtor"})) return;
-    for (const Fact& fact : facts(module, *code).facts) {
+    for (const Fact& fact : facts(module, *code)) {
       // Its loop may begin at the end of the array.
       for (const Word address : {fact.target.address, fact.target.address - 1}) {
         const Variable* const array = module.variable_at(address);
@@ -110,7 +110,7 @@ class Search {
   Reach run(const std::vector<Word>& roots) && {
     for (const Word root : roots) {
       const Module* const module = module_at(root);
-      if (module != nullptr && module->data.contains(root)) {
+      if (module != nullptr && module->data.contains(root) && module->variable_at(root) == nullptr) {
         add_task(root);
       } else {
         add(root);
@@ -122,6 +122,7 @@ class Search {
       if (Module* const module = module_at(address)) visit(*module, address);
     }
     add_pieces();
+    for (auto& [variable, use] : reach_.variables) use.may_have_mutex = locks_mutex_ && !use.is_indexed;
     return std::move(reach_);
   }
 
@@ -164,6 +165,7 @@ class Search {
 
   void call(const Callee& callee) {
     const KnownCall known(callee.name);
+    locks_mutex_ |= known.size_of_lock() > 0;
     reach_.has_entropy |= known.gives_entropy();
     reach_.uses_surroundings |= known.uses_surroundings();
     reach_.takes_functions |= callee.address == reinterpret_cast<Word>(&detail::decode_function_pointer);
@@ -197,9 +199,9 @@ class Search {
       return;
     }
     const FunctionFacts& facts = code().facts(module, function);
-    std::set<const Use*> loaded;
+
     is_constructing_ = false;
-    for (const Fact& fact : facts.facts) {
+    for (const Fact& fact : facts) {
       if (fact.kind == Fact::Kind::kCall) {
         const Callee callee = code().callee(module, fact.target);
         call(callee);
@@ -207,9 +209,8 @@ class Search {
       } else if (Module* const owner = module_at(fact.target.address);
                  owner && owner->data.contains(fact.target.address)) {
         Use* const used = use(*owner, fact);
-        if (used != nullptr && fact.kind == Fact::Kind::kLoad) loaded.insert(used);
         if (used == nullptr || fact.kind != Fact::Kind::kStore || is_constructing_) continue;
-        (loaded.contains(used) && facts.scrambles ? used->is_scrambled : used->is_seeded) = true;
+        (fact.scrambles ? used->is_scrambled : used->is_seeded) = true;
       } else {
         add(fact.target.address);
       }
@@ -221,15 +222,18 @@ class Search {
     if (known.is({"__cxa_guard_acquire"})) guards_.insert(first), is_constructing_ = true;
     if (known.is({"__cxa_guard_release"})) is_constructing_ = false;
     if (Use* const used = use_at(arguments[0].loaded_from)) used->is_handle |= known.takes_handle();
-    if (Use* const used = use_at(arguments[1].address)) used->is_scrambled |= known.draws();
-    Use* const used = use_at(first);
-    if (used == nullptr) return;
-    used->is_scrambled |= known.draws();
-    used->is_seeded |= known.seeds() && !is_constructing_;
-    used->is_once_flag |= known.takes_once_flag();
-    const Variable* const variable = module_at(first)->variable_at(first);
-    if (variable != nullptr && known.size_of_lock() > 0 && arguments[0].is_exact)
-      used->locks.emplace(first - variable->address, known.size_of_lock());
+    for (const Known& argument : arguments) {
+      Use* const used = use_at(argument.address);
+      if (used == nullptr) continue;
+      const bool is_first = &argument == arguments.data();
+      used->is_passed = true;
+      used->is_scrambled |= known.draws();
+      used->is_seeded |= is_first && known.seeds() && !is_constructing_;
+      used->is_once_flag |= is_first && known.takes_once_flag();
+      const Word lock = is_first ? known.size_of_lock() : known.size_of_guarded_lock();
+      const Variable& variable = *module_at(argument.address)->variable_at(argument.address);
+      if (lock > 0 && argument.is_exact) used->locks.emplace(argument.address - variable.address, lock);
+    }
   }
 
   Use* use_at(Word address) {
@@ -249,6 +253,10 @@ class Search {
       const bool is_inside = fact.kind == Fact::Kind::kTake && (variable == nullptr || variable->address != address);
       if (next->size > 2 * kWord && (!fact.target.is_exact || is_inside)) use_of(*next).is_taken = true;
     }
+    // One instruction can load two neighbours.
+    for (const Variable* next = module.variable_after(address); next != nullptr && next->address < address + fact.size;
+         next = module.variable_after(next->address))
+      note(use_of(*next), fact, 0);
     if (variable != nullptr) return note(use_of(*variable), fact, address - variable->address);
     const Symbol* const symbol = module.symbol_at(address);
     if (symbol != nullptr && symbol->name.starts_with("_ZN8penstock6detail10Registered") &&
@@ -322,6 +330,7 @@ class Search {
   std::unordered_set<Word> seen_;
   std::unordered_set<Word> visited_;  // symbols
   bool is_constructing_ = false;      // the present fact belongs to the construction of a function's static variable
+  bool locks_mutex_ = false;
   std::set<Word> guards_;
   std::set<Word> constructed_;
   std::map<Word, std::pair<Use, Word>> pieces_;  // with the size of the largest load

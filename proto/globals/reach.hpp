@@ -19,6 +19,8 @@ struct Use {
   bool is_stored = false;
   bool is_counted = false;
   bool is_indexed = false;
+  bool is_passed = false;  // its address is one of the first two arguments of a call
+  bool may_have_mutex = false;
   bool is_handle = false;  // they give it to the system, as a file descriptor or as the key of a thread's value
   bool is_scrambled = false;
   bool is_seeded = false;
@@ -39,7 +41,7 @@ struct Reach {
   bool takes_functions = false;    // an argument can be a pointer to a function
 };
 
-// `roots` are the addresses of functions and of TaskEntry objects. Thread-safe.
+// `roots` are the addresses of functions, variables and TaskEntry objects. Thread-safe.
 Reach reach_of(const std::vector<Word>& roots);
 
 // Returns nothing if the variable has no destructor, so that it cannot contain a string or a vector. Otherwise returns the

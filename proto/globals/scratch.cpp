@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/globals/baseline.hpp"
 
 namespace penstock::proto_globals {
 namespace {
@@ -17,25 +18,25 @@ Range elements_of(const Variable& variable, Type type) {
 
 }  // namespace
 
-void Scratch::add(const Variable& variable, Type type) {
-  constexpr Word kMostElements = Word{1} << 20;
-  const bool is_container = type != v1::GlobalVariable::UNKNOWN && variable.is_constructed();
-  const Range elements = is_container ? elements_of(variable, type) : Range{};
-  if (variable.size > Baseline::kMostCopied || elements.end - elements.begin > kMostElements) {
+void Scratch::add(const Variable& variable, const v1::GlobalVariable& message) {
+  // A large variable whose address the code only passes on is mostly a table that nothing changes.
+  const Word most = message.is_assigned() ? Word{64} << 20 : Word{1} << 20;
+  const bool is_container =
+      (message.type() == v1::GlobalVariable::STRING || message.type() == v1::GlobalVariable::VECTOR_OF_NUMBERS) &&
+      variable.is_constructed();
+  const Range elements = is_container ? elements_of(variable, message.type()) : Range{};
+  if (variable.size + (elements.end - elements.begin) > most) {
     is_complete_ = false;
     return;
   }
   const Baseline* const first = variable.baseline;
-  saved_.push_back({&variable,
-                    type,
-                    variable.is_constructed(),
-                    first == nullptr || !first->has_same_bytes(variable),
-                    {.bytes = bytes_at(variable.address, variable.size)},
+  saved_.push_back({&variable, is_container ? message.type() : v1::GlobalVariable::UNKNOWN, variable.is_constructed(),
+                    first == nullptr || !first->has_same_bytes(variable), bytes_at(variable.address, variable.size),
                     bytes_at(elements.begin, elements.end - elements.begin)});
 }
 
 bool Scratch::has_changed(const Saved& saved) {
-  return !saved.state.has_same_bytes(*saved.variable) ||
+  return !has_bytes(saved.variable->address, saved.bytes) ||
          (!saved.elements.empty() && !has_bytes(number_at(saved.variable->address), saved.elements));
 }
 
@@ -51,7 +52,7 @@ bool Scratch::can_restore(const Saved& saved) {
   }
   const auto is_address = [](Word word) { return may_be_address(word) && try_to_read(word, 1); };
   for (Word at = -variable.address % kWord; at + kWord <= variable.size; at += kWord) {
-    if (is_address(number_in(saved.state.bytes, at)) || is_address(number_at(variable.address + at))) return false;
+    if (is_address(number_in(saved.bytes, at)) || is_address(number_at(variable.address + at))) return false;
   }
   return true;
 }
@@ -67,14 +68,14 @@ std::string Scratch::restore() const {
   for (const Saved* const saved : changed) {
     const Variable& variable = *saved->variable;
     if (!restores_all && !saved->was_written) continue;
-    const bool is_container = saved->type != v1::GlobalVariable::UNKNOWN && saved->was_constructed;
+    const bool is_container = saved->type != v1::GlobalVariable::UNKNOWN;
     if (!can_restore(*saved)) {
       if (!is_container) continue;  // It is a cache or a counter of the process.
       return absl::StrCat("another task has changed the global variable '", variable.label(),
                           "' while this task waited for its own tasks. Keep the value in a local variable");
     }
     if (!is_container) {
-      copy_bytes(pointer_to(variable.address), saved->state.bytes.data(), variable.size);
+      copy_bytes(pointer_to(variable.address), saved->bytes.data(), variable.size);
       continue;
     }
     const Word first = number_at(variable.address);

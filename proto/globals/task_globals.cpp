@@ -36,6 +36,7 @@ struct Process {
   std::vector<PlanGlobals*> running PENSTOCK_GUARDED_BY(mutex);  // once for each task
   std::size_t waiting PENSTOCK_GUARDED_BY(mutex) = 0;            // tasks that wait for other tasks
   std::size_t queued PENSTOCK_GUARDED_BY(mutex) = 0;             // tasks that wait until none runs
+  std::uint64_t turns PENSTOCK_GUARDED_BY(mutex) = 0;            // how often these tasks were woken
   bool has_seeded_set_up PENSTOCK_GUARDED_BY(mutex) = false;
 };
 
@@ -80,7 +81,7 @@ class PlanGlobals final : public TaskGlobals {
   PlanGlobals(v1::Globals message, bool returns_nothing)
       : message_(std::move(message)),
         surroundings_(message_.surroundings().SerializeAsString()),
-        needs_effect_(returns_nothing && message_.is_pure() && !message_.is_pinned()) {}
+        needs_effect_(returns_nothing && !message_.is_pinned()) {}
 
   std::string before() override {
     if (running_here.plan != this || is_refused_) {
@@ -98,7 +99,7 @@ class PlanGlobals final : public TaskGlobals {
     // The system reports an address of the client as an error, which the task may have ignored.
     const auto trapped =
         std::ranges::find_if(sent_, [](const SentVariable& each) { return !each.message->addresses().empty(); });
-    if (has_used_bad_address && trapped != sent_.end()) refuse(cannot_be_sent(trapped->message->name()));
+    if (has_used_bad_address && trapped != sent_.end()) refuse(cannot_be_sent(*trapped->message));
     if (is_set_up_) {
       if (has_succeeded) note_set_up();
     } else {
@@ -126,7 +127,8 @@ class PlanGlobals final : public TaskGlobals {
     // A task that needs other values waits until no task runs, and later tasks wait behind it.
     if (!own.running.empty() && (own.queued > 0 || disturbs())) {
       ++own.queued;
-      while (!own.running.empty()) own.changed.wait(lock.native());
+      const std::uint64_t turn = own.turns;
+      while (!own.running.empty() && (own.turns == turn || disturbs())) own.changed.wait(lock.native());
       --own.queued;
     }
     if (own.surroundings != surroundings_) {
@@ -152,8 +154,7 @@ class PlanGlobals final : public TaskGlobals {
 
   void keep(Scratch& scratch) const {
     for (const SentVariable& each : sent_) {
-      if (each.message->is_scratch() || !each.variable->is_constructed())
-        scratch.add(*each.variable, each.message->type());
+      if (each.message->is_scratch() || !each.variable->is_constructed()) scratch.add(*each.variable, *each.message);
     }
   }
 
@@ -188,15 +189,17 @@ class PlanGlobals final : public TaskGlobals {
       if (const Variable* const variable = process().installer.find(each)) {
         sent_.push_back({&each, variable});
       } else if (!each.is_initial()) {
-        refuse(cannot_be_sent(each.name()));
+        refuse(cannot_be_sent(each));
       }
     }
   }
 
-  // A function of set_up() may add to a vector, or skip its work if a flag is set. So it gets only plain settings.
+  // A function of set_up() may add to a vector, or skip its work if a flag is set. So it gets only plain settings, and the variables
+  // that it cannot change.
   static bool suits_set_up(const v1::GlobalVariable& variable) {
-    return variable.addresses().empty() && variable.refusal().empty() && !variable.is_assigned() &&
-           !variable.has_vector() && !variable.has_pointer();
+    const bool is_plain =
+        variable.addresses().empty() && variable.refusal().empty() && !variable.has_vector() && !variable.has_pointer();
+    return variable.is_read_only() || (is_plain && !(variable.is_assigned() && variable.size() <= kWord));
   }
 
   std::string install() PENSTOCK_REQUIRES(process().mutex) {
@@ -214,7 +217,8 @@ class PlanGlobals final : public TaskGlobals {
     generators_.clear();
     earlier_.clear();
     for (const SentVariable& each : sent_) {
-      const bool may_be_result = needs_effect_ && !has_checked_effects_ && each.variable->size >= kWord;
+      const bool may_be_result = needs_effect_ && !has_checked_effects_ && each.variable->size >= kWord &&
+                                 (message_.is_pure() || each.message->is_output());
       if (is_set_up_ || may_be_result) earlier_.emplace_back(each, Baseline::of(*each.variable));
       if (!is_set_up_ && each.variable->is_constructed()) add_generators(each);
     }
@@ -264,8 +268,8 @@ class PlanGlobals final : public TaskGlobals {
       if (is_counter || !sent.variable->is_constructed() || sent.variable->guard != 0 ||
           state.is_current(*sent.variable))
         continue;
-      refuse(absl::StrCat("it returns nothing, and only changes the global variable '", sent.message->name(),
-                          "' in its worker, where the program cannot see it. Return the value instead. To prepare the "
+      refuse(absl::StrCat("it returns nothing, and leaves its result in the global variable '", sent.message->name(),
+                          "' of its worker, where the program cannot see it. Return the value instead. To prepare the "
                           "workers, use client.set_up()"));
     }
   }
@@ -284,7 +288,13 @@ class PlanGlobals final : public TaskGlobals {
       has_effect |= is_changed;
       if (!is_changed && is_lacking && variable.has_destructor() && !installer.is_of_set_up(*sent.variable))
         missed = &variable;
-      if (is_changed || !variable.addresses().empty() || !variable.refusal().empty())
+      const bool is_of_client = !variable.addresses().empty() || !variable.refusal().empty();
+      if (const std::string path = is_changed && is_of_client ? find_emptied_file() : ""; !path.empty()) {
+        refuse(absl::StrCat("it opens '", path,
+                            "' for writing, so the workers would overwrite each other's lines. Return the values, and "
+                            "write them in main()"));
+      }
+      if (is_changed || (is_of_client && !variable.is_read_only()))
         installer.leave_to_set_up(sent, message_.has_entropy());
     }
     if (missed == nullptr || !has_effect) return;
@@ -313,7 +323,7 @@ class PlanGlobals final : public TaskGlobals {
   const v1::Globals message_;
   const std::string surroundings_;
   const bool is_set_up_ = message_.is_set_up();
-  const bool needs_effect_;         // only a change of a variable can be the purpose of its tasks
+  const bool needs_effect_;         // its tasks return nothing, so the change of a variable may be their purpose
   std::vector<SentVariable> sent_;  // It does not change after the first task has begun.
   std::atomic<bool> has_checks_{false};
   std::atomic<bool> is_refused_{false};
@@ -361,7 +371,9 @@ void end_task() {
   if (plan == nullptr) return;
   const detail::MutexLock lock(process().mutex);
   process().running.erase(std::ranges::find(process().running, plan));
-  if (process().running.empty() && process().queued > 0) process().changed.notify_all();
+  if (!process().running.empty() || process().queued == 0) return;
+  ++process().turns;
+  process().changed.notify_all();
 }
 
 void begin_wait() {

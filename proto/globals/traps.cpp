@@ -6,6 +6,7 @@
 
 #include <csignal>
 #include <map>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -17,8 +18,8 @@ namespace penstock::proto_globals {
 namespace {
 
 struct Trap {
-  Range mapping;     // of the client
-  std::string name;  // of the variable
+  Range mapping;  // of the client
+  std::shared_ptr<const std::string> refusal;
 };
 
 struct Traps {
@@ -34,13 +35,13 @@ Traps& traps() {
   return all;
 }
 
-// Returns the variable with the nearest address, or an empty text.
-std::string variable_near(Word fault) {
+// Returns the refusal of the variable with the nearest address, or an empty text.
+std::string refusal_near(Word fault) {
   const detail::MutexLock lock(traps().mutex);
   std::pair<Word, std::string> nearest{~Word{0}, ""};
   for (const auto& [address, trap] : traps().by_address) {
     const Word distance = fault > address ? fault - address : address - fault;
-    if (trap.mapping.contains(fault) && distance < nearest.first) nearest = {distance, trap.name};
+    if (trap.mapping.contains(fault) && distance < nearest.first) nearest = {distance, *trap.refusal};
   }
   return nearest.second;
 }
@@ -49,8 +50,8 @@ std::string variable_near(Word fault) {
 void handle_fault(int signal, siginfo_t* info, void* context) {
   const Word fault = address_of(info->si_addr);
   if (info->si_code > 0 && may_be_address(fault) && !detail::cluster_stayed_in_parent()) {
-    if (const std::string name = variable_near(fault); !name.empty()) {
-      traps().refuse(cannot_be_sent(name));
+    if (const std::string refusal = refusal_near(fault); !refusal.empty()) {
+      traps().refuse(refusal);
       while (true) pause();
     }
   }
@@ -66,9 +67,11 @@ void on_trap(std::function<void(std::string)> refuse) { traps().refuse = std::mo
 
 bool set_traps(const v1::GlobalVariable& variable) {
   constexpr std::size_t kMostPages = 16'384;  // The system limits the mappings of a process.
+  if (variable.addresses().empty()) return true;
+  const auto refusal = std::make_shared<const std::string>(cannot_be_sent(variable));
   const Word page_size = getauxval(AT_PAGESZ);
   const detail::MutexLock lock(traps().mutex);
-  if (traps().by_address.empty() && !variable.addresses().empty()) {
+  if (traps().by_address.empty()) {
     struct sigaction action {};
     action.sa_sigaction = handle_fault;
     action.sa_flags = SA_SIGINFO | SA_ONSTACK;
@@ -76,8 +79,7 @@ bool set_traps(const v1::GlobalVariable& variable) {
   }
   for (int i = 0; i + 2 < variable.addresses_size(); i += 3) {
     if (traps().by_address.size() == kMostPages) traps().by_address.erase(traps().by_address.begin());
-    traps().by_address[variable.addresses(i)] = {{variable.addresses(i + 1), variable.addresses(i + 2)},
-                                                 variable.name()};
+    traps().by_address[variable.addresses(i)] = {{variable.addresses(i + 1), variable.addresses(i + 2)}, refusal};
     const Word page = variable.addresses(i) & -page_size;
     if (traps().pages.contains(page)) continue;
     void* const reserved =

@@ -53,6 +53,7 @@ bool has_value(Word address, const Block& block) {
     const Word first = number_in(*own, at);
     const Word second = number_in(*own, at + kWord);
     const bool is_short = part.kind() == Part::SHORT_STRING;
+    if (part.kind() == Part::BITS) return false;
     if (part.kind() == Part::VECTOR && second - first != part.block().bytes().size()) return false;
     if ((is_short || part.kind() == Part::STRING) && second != number_in(block.bytes(), at + kWord)) return false;
     const bool has_text = !is_short || try_to_read(first, second) == block.bytes().substr(at + 2 * kWord, second);
@@ -64,39 +65,61 @@ bool has_value(Word address, const Block& block) {
   });
 }
 
-std::vector<WrittenValue::Allocated> WrittenValue::fill(Word address, const Block& block) {
+std::vector<WrittenValue::Allocated> WrittenValue::fill(Word address, const Block& block, std::vector<Allocated> old,
+                                                        bool frees) {
   for (const Range range : sent_ranges(block)) {
     copy_bytes(pointer_to(address + range.begin), block.bytes().data() + range.begin, range.end - range.begin);
   }
   std::vector<Allocated> blocks;
   for (const Part& part : block.parts()) {
     const Word at = address + part.offset();
-    const Word begin = part.kind() == Part::SHORT_STRING ? at + 2 * kWord : allocate(part.block());
-    const std::array words{begin, begin + part.block().bytes().size(), begin + part.block().capacity()};
-    copy_bytes(pointer_to(at), words.data(), part.kind() == Part::VECTOR ? sizeof words : kWord);
-    if (part.kind() != Part::SHORT_STRING) blocks.push_back({at, begin, fill(begin, part.block())});
+    Allocated own{at, at + 2 * kWord, part.block().capacity(), {}};
+    if (part.kind() != Part::SHORT_STRING) {
+      const auto same = std::ranges::lower_bound(old, at, {}, &Allocated::pointer);
+      const bool fits = same != old.end() && same->pointer == at && same->capacity == own.capacity;
+      own.block = fits ? std::exchange(same->block, 0) : allocate(part.block());
+      own.parts =
+          fill(own.block, part.block(), fits ? std::exchange(same->parts, {}) : std::vector<Allocated>(), frees);
+    }
+    std::array<Word, 5> words{own.block, own.block + part.block().bytes().size(), own.block + own.capacity};
+    if (part.kind() == Part::BITS)
+      words = {own.block, 0, own.block + number_at(at + 2 * kWord), number_at(at + 3 * kWord), words[2]};
+    copy_bytes(pointer_to(at), words.data(),
+               part.kind() == Part::VECTOR || part.kind() == Part::BITS ? size_of(part.kind()) : kWord);
+    if (part.kind() != Part::SHORT_STRING) blocks.push_back(std::move(own));
   }
+  if (frees) free_all(old);
   return blocks;
 }
 
 // A task may have freed a block itself, and then nothing points to it.
+void WrittenValue::drop_detached(std::vector<Allocated>& blocks) {
+  std::erase_if(blocks, [](const Allocated& each) { return number_at(each.pointer) != each.block; });
+  for (Allocated& each : blocks) drop_detached(each.parts);
+}
+
 void WrittenValue::free_all(const std::vector<Allocated>& blocks) {
   for (const Allocated& each : blocks) {
-    if (number_at(each.pointer) != each.block) continue;
     free_all(each.parts);
     ::operator delete(pointer_to(each.block));
   }
 }
 
-void WrittenValue::write(Word address, const Block& block) {
+void WrittenValue::write(Word address, const Block& block, bool frees) {
+  drop_detached(blocks_);
+  std::vector<Allocated> old = std::exchange(blocks_, {});
+  undo(/*frees=*/false);
   own_bytes_ = bytes_at(address, block.bytes().size());
   written_ = sent_ranges(block);
   address_ = address;
-  blocks_ = fill(address, block);
+  blocks_ = fill(address, block, std::move(old), frees);
 }
 
 void WrittenValue::undo(bool frees) {
-  if (frees) free_all(blocks_);
+  if (frees) {
+    drop_detached(blocks_);
+    free_all(blocks_);
+  }
   for (const Range range : written_) {
     copy_bytes(pointer_to(address_ + range.begin), own_bytes_.data() + range.begin, range.end - range.begin);
   }

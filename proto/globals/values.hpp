@@ -18,9 +18,9 @@ bool has_value(Word address, const v1::GlobalBlock& block);
 // The value of the client in one variable. It remembers the worker's own value, which destructors and earlier tasks need.
 class WrittenValue {
  public:
-  bool is_written() const { return address_ != 0; }
-  // Call undo() first.
-  void write(Word address, const v1::GlobalBlock& block);
+  // Replaces an earlier value. It reuses the blocks of that value where they fit, because a task may have pointers into them.
+  // `frees` is as in undo().
+  void write(Word address, const v1::GlobalBlock& block, bool frees = false);
   // Restores the worker's own value. With `frees`, it frees the blocks to which the variable still points.
   void undo(bool frees);
 
@@ -28,10 +28,13 @@ class WrittenValue {
   struct Allocated {
     Word pointer;  // the address of the word that points to the block
     Word block;
+    Word capacity;
     std::vector<Allocated> parts;
   };
 
-  static std::vector<Allocated> fill(Word address, const v1::GlobalBlock& block);
+  static std::vector<Allocated> fill(Word address, const v1::GlobalBlock& block, std::vector<Allocated> old,
+                                     bool frees);
+  static void drop_detached(std::vector<Allocated>& blocks);
   static void free_all(const std::vector<Allocated>& blocks);
 
   Word address_ = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -28,7 +29,12 @@ struct Image {
   std::set<Word> pointers;  // as in Use
   std::shared_ptr<const void> broadcast;
 
-  bool is_current() const { return captured.trace.are_small_parts_same() && captured.trace.are_large_parts_same(); }
+  mutable std::atomic<bool> is_superseded{false};  // by a set_up()
+
+  bool has_small_change() const {
+    return is_superseded.load(std::memory_order_relaxed) || !captured.trace.are_small_parts_same();
+  }
+  bool is_current() const { return !has_small_change() && captured.trace.are_large_parts_same(); }
 };
 using ImagePtr = std::shared_ptr<const Image>;
 
@@ -46,6 +52,16 @@ struct Overdue {
 Overdue& overdue() {
   static auto& all = *new Overdue;
   return all;
+}
+
+// It is the same in all processes, and leaves out how the blocks were allocated.
+std::uint64_t hash_of(const v1::GlobalBlock& block) {
+  constexpr std::uint64_t kOdd = 0x9E3779B97F4A7C15;
+  std::uint64_t hash = std::hash<std::string>()(block.bytes());
+  for (const std::uint64_t bound : block.kept()) hash = hash * kOdd + bound;
+  for (const v1::GlobalBlock::Part& part : block.parts())
+    hash = (hash * kOdd + part.offset()) * kOdd + hash_of(part.block());
+  return hash;
 }
 
 // The constants of a stage name a function or another stage by the build-id of its module, and an offset.
@@ -66,7 +82,8 @@ void add_roots(const detail::Stage& stage, std::vector<Word>& roots) {
 struct Watches::Shared {
   ImagePtr image_of(const Variable& variable, const Use& use) PENSTOCK_REQUIRES(mutex) {
     constexpr std::size_t kLargestInPlan = std::size_t{16} << 10;
-    auto image = std::make_shared<Image>(Image{.pointers = use.pointers});
+    auto image = std::make_shared<Image>();
+    image->pointers = use.pointers;
     if (ImagePtr known = images[&variable].lock()) {
       if (std::ranges::includes(known->pointers, use.pointers) && known->is_current()) return known;
       image->pointers.insert(known->pointers.begin(), known->pointers.end());
@@ -75,8 +92,14 @@ struct Watches::Shared {
     all.pointers = image->pointers;
     image->captured = capture(variable, all);
     v1::GlobalVariable& message = image->captured.message;
-    std::string value = message.has_value() ? message.value().SerializeAsString() : "";
-    message.set_version(2 * std::hash<std::string>()(value) + (message.is_initial() ? 1 : 0));
+    if (const auto copy = copied.find(&variable); copy != copied.end()) {
+      message.set_outdates_set_up(!copy->second.is_current(variable));
+      for (const Digest& block : message.outdates_set_up() ? std::vector<Digest>() : copy->second.blocks)
+        image->captured.trace.add(block);
+    }
+    message.set_version(4 * hash_of(message.value()) + (message.outdates_set_up() ? 2 : 0) +
+                        (message.is_initial() ? 1 : 0));
+    const std::string value = message.value().SerializeAsString();
     if (value.size() > kLargestInPlan) {
       message.clear_value();
       message.set_broadcast("global-" + proto_random::token());
@@ -86,12 +109,22 @@ struct Watches::Shared {
     return image;
   }
 
+  // Notes that a set-up has sent the present value of a variable that cannot travel by itself.
+  void note_copy(const Variable& variable) PENSTOCK_REQUIRES(mutex) {
+    copied.insert_or_assign(&variable, Baseline::of(variable));
+    forget_image(variable);
+  }
+  void forget_image(const Variable& variable) PENSTOCK_REQUIRES(mutex) {
+    if (const ImagePtr old = std::exchange(images[&variable], {}).lock()) old->is_superseded = true;
+  }
+
   const Broadcast broadcast;
   detail::Mutex mutex = {};
   std::map<const Variable*, std::weak_ptr<const Image>> images PENSTOCK_GUARDED_BY(mutex) = {};
   std::map<std::pair<std::vector<Word>, Role>, std::weak_ptr<Watch>> watches PENSTOCK_GUARDED_BY(mutex) = {};
   std::vector<WatchPtr> recent PENSTOCK_GUARDED_BY(mutex) = {};  // so that a loop of short plans analyses its code once
   std::vector<Word> set_ups PENSTOCK_GUARDED_BY(mutex) = {};
+  std::map<const Variable*, Baseline> copied PENSTOCK_GUARDED_BY(mutex) = {};
   std::uint64_t libraries PENSTOCK_GUARDED_BY(mutex) = 0;
 };
 
@@ -116,6 +149,20 @@ class VariableWatch final : public Watch, public std::enable_shared_from_this<Va
   bool is_constant() const override { return is_constant_.load(std::memory_order_relaxed); }
   bool takes_functions() const override { return takes_functions_.load(std::memory_order_relaxed); }
 
+  // Call it for the watch of a set-up, before look(). A pure function with arguments probably assigns them to the variables
+  // that cannot be sent. These are then watched for later changes.
+  void note_set_up(Watches::Shared& shared, bool has_arguments) {
+    const detail::MutexLock lock(mutex_);
+    update(Depth::kTask);
+    const detail::MutexLock shared_lock(shared.mutex);
+    for (const Watched& each : watched_) {
+      const v1::GlobalVariable& message = each.image->captured.message;
+      if (message.addresses().empty()) continue;
+      if (shared.copied.erase(each.variable) > 0) shared.forget_image(*each.variable);
+      if (has_arguments && reach_.is_pure && message.has_destructor()) shared.note_copy(*each.variable);
+    }
+  }
+
   // Throws Error if tasks may have missed a change.
   void catch_up() {
     const detail::MutexLock lock(mutex_);
@@ -139,14 +186,17 @@ class VariableWatch final : public Watch, public std::enable_shared_from_this<Va
     const bool needs_surroundings =
         depth == Depth::kTask ? !reach_.is_pure : depth == Depth::kElement && reach_.uses_surroundings;
     const bool has_large = depth != Depth::kSmallVariables && has_large_change();
-    if (!snapshot_ || has_large || has_small_change() || (needs_surroundings && !surroundings_.is_current()))
+    // The refusal for a missed change lasts until the next wait.
+    const bool is_forgiven = refused_at_ && refused_at_ != overdue().waits.load();
+    if (!snapshot_ || is_forgiven || has_large || has_small_change() ||
+        (needs_surroundings && !surroundings_.is_current()))
       renew(depth);
     return snapshot_;
   }
 
   bool has_small_change() const PENSTOCK_REQUIRES(mutex_) {
     for (const Watched& each : watched_) {
-      if (!each.image->captured.trace.are_small_parts_same()) return true;
+      if (each.image->has_small_change()) return true;
     }
     return reach_.takes_functions && known_functions_ != detail::count_sent_functions();
   }
@@ -210,20 +260,22 @@ class VariableWatch final : public Watch, public std::enable_shared_from_this<Va
     bool has_new_root = false;
     has_large_parts_ = false;
     for (Watched& each : watched_) {
-      if (std::exchange(each.is_outdated, false) || !each.image->captured.trace.are_small_parts_same()) {
+      if (std::exchange(each.is_outdated, false) || each.image->has_small_change()) {
         const detail::MutexLock lock(shared.mutex);
         each.image = shared.image_of(*each.variable, *each.use);
       }
       has_large_parts_ |= each.image->captured.trace.has_large_parts();
       for (const Word target : each.image->captured.targets) {
-        if (roots_.size() < kMostRoots && !module_at(target)->data.contains(target)) has_new_root |= add_root(target);
+        const Module& module = *module_at(target);
+        if (roots_.size() < kMostRoots && (!module.data.contains(target) || module.variable_at(target) != nullptr))
+          has_new_root |= add_root(target);
       }
     }
     return has_new_root;
   }
 
   void renew(Depth depth) PENSTOCK_REQUIRES(mutex_);
-  void describe(const Watched& watched, v1::Globals& to, std::map<Word, const Variable*>& owners) const;
+  void describe(const Watched& watched, v1::Globals& to) const PENSTOCK_REQUIRES(mutex_);
 
   const std::weak_ptr<Watches::Shared> shared_;
   detail::Mutex mutex_;
@@ -244,6 +296,8 @@ class VariableWatch final : public Watch, public std::enable_shared_from_this<Va
   bool is_overdue_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool is_listed_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::string missed_change_ PENSTOCK_GUARDED_BY(mutex_);
+  std::optional<std::uint64_t> refused_at_
+      PENSTOCK_GUARDED_BY(mutex_);  // the waits before a snapshot with that refusal
 };
 
 void before_wait() {
@@ -259,7 +313,7 @@ void before_wait() {
   }
 }
 
-void VariableWatch::describe(const Watched& watched, v1::Globals& to, std::map<Word, const Variable*>& owners) const {
+void VariableWatch::describe(const Watched& watched, v1::Globals& to) const {
   const Use& use = *watched.use;
   const Capture& captured = watched.image->captured;
   const Word size = watched.variable->size;
@@ -267,11 +321,17 @@ void VariableWatch::describe(const Watched& watched, v1::Globals& to, std::map<W
   message.set_is_assigned(use.is_stored || use.is_counted || use.is_once_flag);
   message.set_is_scratch(use.is_stored || use.is_once_flag || (use.is_taken && size > kWord && use.locks.empty()));
   message.set_is_generator(use.is_scrambled && !use.is_seeded && size >= sizeof(int) && size <= 4 * kWord);
-  if (!captured.refusal.empty()) message.set_refusal(captured.refusal);
-  // Two pointers to one block would point to two copies on the worker.
-  for (const Word block : captured.blocks) {
-    const Variable* const owner = owners.try_emplace(block, watched.variable).first->second;
-    if (owner != watched.variable) message.set_refusal(cannot_be_sent(message.name()));
+  message.set_is_read_only(!use.is_taken && !message.is_assigned());
+  message.set_is_output(use.is_stored && use.is_indexed && !use.is_loaded && !use.is_passed);
+  // A block gets a new address on the worker. A second pointer into it would not follow, and code may compare the two.
+  std::vector<Word> pointers;
+  for (int i = 0; use.is_loaded && i < message.addresses_size(); i += 3) pointers.push_back(message.addresses(i));
+  for (const Range block : captured.blocks) pointers.push_back(block.begin);
+  for (const Watched& other : pointers.empty() ? std::span<const Watched>() : watched_) {
+    for (const Range block : other.image->captured.blocks) {
+      const auto count = std::ranges::count_if(pointers, [block](Word pointer) { return block.contains(pointer); });
+      if (count > (&other == &watched ? 1 : 0)) message.set_refusal(cannot_be_sent(message));
+    }
   }
 }
 
@@ -293,12 +353,13 @@ void VariableWatch::renew(Depth depth) {
   if (depth != Depth::kSmallVariables) surroundings_.renew();
   if (has_large_parts_) detail::observe_waits(&before_wait);
   Snapshot snapshot;
-  std::map<Word, const Variable*> owners;
+
   for (const Watched& each : watched_) {
-    describe(each, message, owners);
+    describe(each, message);
     if (each.image->broadcast) snapshot.uses.push_back(each.image->broadcast);
   }
   if (const std::string reason = reason_against_workers(); !reason.empty()) message.set_refusal(reason);
+  refused_at_ = missed_change_.empty() ? std::nullopt : std::optional(overdue().waits.load());
   if (!missed_change_.empty()) message.set_refusal(std::exchange(missed_change_, ""));
   message.set_is_pinned(role_ == Role::kPinnedTask);
   message.set_is_set_up(role_ == Role::kSetUp);
@@ -346,7 +407,9 @@ SnapshotPtr Watches::add_set_up(const detail::Stage& stage) {
       if (std::ranges::count(shared_->set_ups, root) == 0) shared_->set_ups.push_back(root);
     }
   }
-  return std::make_shared<VariableWatch>(shared_, std::move(roots), Role::kSetUp)->look(Watch::Depth::kTask);
+  const auto watch = std::make_shared<VariableWatch>(shared_, std::move(roots), Role::kSetUp);
+  watch->note_set_up(*shared_, stage.signature.find("()->") == std::string::npos);
+  return watch->look(Watch::Depth::kTask);
 }
 
 std::string reason_against_workers() {

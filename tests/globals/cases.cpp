@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cmath>
@@ -18,6 +19,7 @@
 #include <regex>
 #include <thread>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 // The variables are visible to other files, so that no compiler can remove them.
@@ -36,6 +38,9 @@ std::vector<int> weights(4);
 std::vector<std::vector<std::string>> words;
 std::string names[3];
 std::vector<float> samples;
+std::vector<bool> sieve;
+double slope = 0;
+double intercept = 0;
 struct Mixed {
   virtual ~Mixed() = default;
   virtual long offset() const { return table[0]; }
@@ -78,6 +83,10 @@ long (*operation)(long) = nullptr;
 std::function<long(long)> callback;
 const char* path = nullptr;
 int descriptor = -1;
+int* first = nullptr;
+int* last = nullptr;
+Plain other_plain;
+Plain* current = &plain;
 std::map<int, long>& registry() {
   static std::map<int, long> all;
   return all;
@@ -149,6 +158,20 @@ long with_logs(long input) {
   return settings::log.good() ? input : -1;
 }
 
+// It restarts with a negative seed, as the generators of Numerical Recipes do.
+[[gnu::noinline]] long draw(long* seed) {
+  static long state = 0;
+  if (*seed <= 0 || state == 0) state = 1 - std::exchange(*seed, 1);
+  return state = state * 16807 % 2147483647;
+}
+
+long with_a_cache_of_doubles(long input) {
+  static double last_value = 0;
+  const double value = 1e9 / static_cast<double>(input * 7919 + 1);
+  if (value != last_value) last_value = value;
+  return std::lround(last_value);
+}
+
 // The cases that draw numbers return 0, because only a refusal or its absence matters.
 long drawn(std::uint64_t number) { return number == 1 ? 1 : 0; }
 
@@ -172,6 +195,12 @@ const std::map<std::string, Case>& cases() {
       {"large_vector",
        {[](int round) { samples.resize(1'000'000), samples[500'000] = static_cast<float>(round); },
         [](long) { return std::lround(samples.at(500'000)); }}},
+      {"bits",
+       {[](int round) { sieve.resize(62 + static_cast<std::size_t>(round) * 2, true), sieve[1] = false; },
+        [](long) { return std::count(sieve.begin(), sieve.end(), true); }}},
+      {"neighbours",
+       {[](int round) { slope = round + 1, intercept = 2 * round + 1; },
+        [](long input) { return std::lround(slope * static_cast<double>(input) + intercept); }}},
       {"nested",
        {[](int round) {
           words.push_back({"short", std::string(40 + static_cast<std::size_t>(round), 'y')});
@@ -232,6 +261,14 @@ const std::map<std::string, Case>& cases() {
       {"seeded_twister", {nothing, [](long input) { return twister.seed(input), static_cast<long>(twister()); }}},
       {"seeded_small_engine",
        {nothing, [](long input) { return small_engine.seed(input * 977), static_cast<long>(small_engine()); }}},
+      {"restarted_generator",
+       {nothing,
+        [](long input) {
+          long seed = -1 - input * 1000;
+          draw(&seed);
+          return draw(&seed);
+        }}},
+      {"cache_of_doubles", {nothing, with_a_cache_of_doubles}},
       {"own_twister", {nothing, [](long) { return drawn(own_twister()); }}},
       {"own_static_twister",
        {nothing,
@@ -247,6 +284,14 @@ const std::map<std::string, Case>& cases() {
       {"function", {choose_operation, [](long input) { return operation(input); }, choose_operation}},
       {"callback", {[](int) { callback = twice; }, [](long input) { return callback(input); }}},
       {"path", {[](int) { path = std::getenv("CASE_FILE"); }, [](long) -> long { return std::ifstream(path).get(); }}},
+      {"two_pointers",
+       {[](int) {
+          first = new int[3]{1, 2, 3}, last = first + 3;
+        },
+        [](long) { return *first + (last - first); }}},
+      {"chosen_struct",
+       {[](int round) { other_plain.low = 5, current = round == 0 ? &plain : &other_plain; },
+        [](long) -> long { return current->low; }}},
       {"descriptor",
        {open_descriptor, [](long input) -> long { return read(descriptor, &input, 1); }, open_descriptor}},
       {"twister", {nothing, [](long) { return drawn(twister()); }, [](int) { twister.seed(std::random_device()()); }}},

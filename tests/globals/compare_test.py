@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 """compare_test.py PROGRAM [KIND...] runs the cases of cases.cpp, and demands the serial result or a refusal with the variable's name.
 
-A KIND says how the program was built: `stripped`, `fixed` for one that is not position-independent, `static` for one with a static
-libstdc++, or `sanitized`.
+A KIND says how the program was built: `stripped`, `fixed` for one that is not position-independent, or `sanitized`.
 """
 
 import concurrent.futures
@@ -13,18 +12,19 @@ import tempfile
 
 RIGHT = """number array large_array struct string vector large_vector nested array_of_strings mixed_struct pointer unique_pointer
     environment singleton first_value library other_thread like_addresses vector_like_addresses constant_tables lazy_values
-    bookkeeping unused_pointer logs seeded_twister seeded_small_engine own_twister own_static_twister""".split()
+    bookkeeping unused_pointer logs seeded_twister seeded_small_engine own_twister own_static_twister
+    bits neighbours restarted_generator cache_of_doubles""".split()
 REFUSED = {
     "map": "settings::prices", "inner_node": "settings::filled", "hash_table": "settings::hashed",
     "static_map": "settings::registry()::all", "function": "settings::operation", "callback": "settings::callback",
     "path": "settings::path", "descriptor": "settings::descriptor", "twister": "settings::twister", "static_twister": "engine",
     "thread_local_twister": "engine", "small_engine": "settings::small_engine", "own_generator": "settings::shifted",
+    "two_pointers": "settings::last", "chosen_struct": "settings::current",
 }
 HAVE_REMEDY = ["map", "static_map", "function", "descriptor", "twister"]
 # These cases may be either right or refused.
 EITHER = {
-    "fixed": ["function", "callback"],
-    "static": ["constant_tables"],
+    "fixed": ["function", "callback", "chosen_struct"],
     "sanitized": ["like_addresses"],  # All processes have their heap at the same address.
 }
 RIGHT_IF_STRIPPED = "number struct string vector large_vector singleton other_thread constant_tables lazy_values".split()

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <iostream>
 #include <map>
+#include <mutex>
 #include <numeric>
 #include <penstock/penstock.hpp>
 #include <set>
@@ -20,6 +21,14 @@ long offset = 0;
 std::vector<long> large;
 std::vector<long> results;
 std::map<int, long> prices;
+long table[4];
+const char* text = nullptr;
+std::ofstream output;
+std::mutex mutex;
+struct {
+  long size = 0;
+  bool is_ready = false;
+} configuration;
 std::ofstream report(std::getenv("REPORT") != nullptr ? std::getenv("REPORT") : "");
 
 long scale(long x) { return x * factor; }
@@ -117,6 +126,39 @@ void advice(const Client& client) {
   std::cout << client.submit(price, 1).get();
 }
 
+// The program sends a map, changes it, and follows the advice to send it again.
+void changed_after_set_up(const Client& client) {
+  const auto price = [](int item) { return prices.at(item); };
+  const auto send = [&] { client.set_up([](const auto& given) { prices = given; }, prices); };
+  prices[1] = 42;
+  send();
+  std::cout << client.submit(price, 1).get() << ' ';
+  prices[1] = 43;
+  try {
+    client.submit(price, 1).get();
+  } catch (const penstock::TaskRefused& error) {
+    std::cout << error.what() << ' ';
+  }
+  send();
+  std::cout << client.submit(price, 1).get();
+}
+
+void with_set_ups(const Client& client, const std::string& name) {
+  if (name == "set_up_of_one_member") {
+    configuration.size = 100;
+    client.set_up([] { configuration.is_ready = true; });
+    std::cout << client.submit([] { return configuration.size + (configuration.is_ready ? 1 : 0); }).get();
+  } else if (name == "set_up_that_reads_a_pointer") {
+    text = std::getenv("PATH");
+    client.set_up([] { offset = text != nullptr ? text[0] : 0; });
+    std::cout << client.submit(shift, 0L).get();
+  } else if (name == "set_up_that_opens_the_output") {
+    output.open("out.txt");
+    client.set_up([] { output.open("out.txt"); });
+    client.submit([] { output << 1 << std::endl; }).get();
+  }
+}
+
 void surroundings(const Client& client) {
   const auto describe = [] {
     const std::time_t epoch = 0;
@@ -168,6 +210,21 @@ void run(const std::string& name) {
   if (name == "scratch") print(client.gather(client.map(with_scratch, up_to(5))));
   if (name == "set_up_and_main") set_up_and_main(client);
   if (name == "advice") advice(client);
+  if (name == "changed_after_set_up") changed_after_set_up(client);
+  with_set_ups(client, name);
+  if (name == "held_mutex") {
+    const std::lock_guard held(mutex);
+    std::cout << client
+                     .submit([] {
+                       const std::lock_guard lock(mutex);
+                       return factor;
+                     })
+                     .get();
+  }
+  if (name == "result_in_an_array") {
+    client.gather(client.map([](long x) { usleep(1), table[x] = x + 1; }, up_to(4)));
+    print(table);
+  }
   if (name == "surroundings") surroundings(client);
   if (name == "missing_folder") missing_folder(client);
   if (name == "reduction") {

@@ -17,12 +17,18 @@ SCENES = {
     "scratch": "0: 0 6 14 24 36",
     "set_up_and_main": "0: 134 135",
     "advice": "0: .*'prices'.*" + re.escape("client.set_up([](const auto& given) { prices = given; }, prices);") + ".*\n42",
+    "changed_after_set_up": "0: 42 .*'prices', which the program has changed after set_up.* 43",
+    "set_up_of_one_member": "0: 101",
+    "set_up_that_reads_a_pointer": "3: .*the global variable 'text'.*",
+    "set_up_that_opens_the_output": "3: .*the workers would overwrite each other's lines.*",
+    "held_mutex": "0: 3",
+    "result_in_an_array": "3: .*leaves its result in the global variable 'table'.*",
     "surroundings": r"0: one 9 C\.UTF-8 two 3 C",
     "missing_folder": "3: .*lacks the program's working directory '.*/gone'.*",
     "reduction": "0: 4950 9900 14850",
     "code_in_arguments": "0: 3 8 12",
     "state": "0: 10 30 60",
-    "result_in_a_global": "3: .*returns nothing, and only changes the global variable 'results'.*",
+    "result_in_a_global": "3: .*returns nothing, and leaves its result in the global variable 'results'.*",
     "run_on_all": "0: 42",
     "rand": "0: 2",
     "emptied_file": r"3: .*has opened '.*/report\.txt' for writing before penstock::init.*",
@@ -35,7 +41,7 @@ def problem_of(program, name):
         done = subprocess.run([program, name], capture_output=True, text=True, cwd=folder, env={**os.environ, **variables})
         has_report = not variables or pathlib.Path(folder, "report.txt").read_text() == "heading\n"
     found = f"{done.returncode}: {done.stdout.strip()}"
-    is_good = re.fullmatch(SCENES[name], found, re.S) and (not done.stderr or done.returncode != 0 or name == "advice") and has_report
+    is_good = re.fullmatch(SCENES[name], found, re.S) and (not done.stderr or "global variable" in found or done.returncode != 0) and has_report
     return "" if is_good else f"{name}: {found} {done.stderr}\n"
 
 

@@ -209,7 +209,7 @@ foreach(case
     needs_no_more_memory_for_a_task_than_the_program
     gives_tasks_the_stack_of_a_main_thread
     shares_the_cpus_among_the_threads_of_libraries
-    restarts_workers_in_their_first_folder_and_environment
+    restarts_workers_in_their_first_environment_and_the_present_folder
     leaves_no_process_behind_when_the_program_vanishes
     leaves_no_process_behind_after_giving_up_root)
   penstock_cluster_test(${case} integration ordinary_code_test.py)

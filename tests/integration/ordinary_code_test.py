@@ -204,10 +204,11 @@ def shares_the_cpus_among_the_threads_of_libraries(cluster):
     assert program.run("processes", "libraries") == f"{cpus}\n"  # a single task may use all of them
 
 
-def restarts_workers_in_their_first_folder_and_environment(cluster):
+def restarts_workers_in_their_first_environment_and_the_present_folder(cluster):
     for kind, *whom in ["processes"], ["through"], ["through", "parent"]:
-        out = Program(cluster, EARLY="early").run(kind, "restart", *whom)
-        assert out == f"{os.getcwd()} early -\n" * 2, (kind, whom, out)
+        program = Program(cluster, EARLY="early")
+        out = program.run(kind, "restart", *whom)
+        assert out == f"{os.getcwd()} early -\n{program.folder} early -\n", (kind, whom, out)
 
 
 def wait_for_end(pids):

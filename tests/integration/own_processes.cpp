@@ -5,6 +5,7 @@
 //
 // It multiplies the numbers below ELEMENTS by FACTOR on the workers, or numbers without end until SIGTERM. In that case,
 // it logs each process that has run an element. It prints how many results were wrong. MODE is one of these:
+//   plain      sets no option
 //   careful    uses set_up()
 //   careless   sets threads_per_process = 0
 //   everywhere prints the results of run_on_all()

@@ -46,7 +46,7 @@ def finish(*programs):
 def keeps_the_settings_of_two_programs_apart_while_workers_are_killed(cluster):
     cluster.scheduler("--max-lost-workers", 10)
     workers = [start_worker(cluster, name) for name in ("first", "second")]
-    programs = [start_program(cluster, "careful", factor) for factor in (3, 5)]
+    programs = [start_program(cluster, "plain", factor) for factor in (3, 5)]
     for program in programs:
         program.wait_for_log(r"(?s)(ran in .*?){4}")
     for kill in ("processes", "a machine"):

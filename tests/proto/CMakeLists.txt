@@ -9,9 +9,9 @@ target_compile_definitions(protocol_reflection INTERFACE PENSTOCK_PROTOCOL_DESCR
 add_dependencies(protocol_reflection protocol_descriptors)
 
 penstock_test(proto_test LABEL unit
-  SOURCES config_file_test.cpp dialler_test.cpp batch_test.cpp frame_test.cpp recent_senders_test.cpp
+  SOURCES config_file_test.cpp dialler_test.cpp batch_test.cpp frame_test.cpp machine_code_test.cpp recent_senders_test.cpp
           shared_bytes_test.cpp stream_report_test.cpp text_test.cpp transfer_test.cpp
-  LIBRARIES penstock_command_line penstock_transport protocol_reflection)
+  LIBRARIES penstock_command_line penstock_globals penstock_transport protocol_reflection)
 
 penstock_test_on_old_kernel(proto_test *Shared*)
 
