@@ -105,7 +105,9 @@ void Core::State::lose_client(Client& client, bool was_silent) {
   if (client.absence && deadlines.contains(client.absence->deadline)) deadlines.cancel(client.absence->deadline);
   const std::size_t unfinished = client.tasks.size();
   if (unfinished > 0) ++statistics.counters.clients_lost;
-  log(unfinished > 0 ? Log::Level::kWarning : Log::Level::kInfo,
+  // A program that ends in order gives up the results that it has not read. A killed one is silent or absent first.
+  const bool is_unexpected = unfinished > 0 && (was_silent || client.absence);
+  log(is_unexpected ? Log::Level::kWarning : Log::Level::kInfo,
       "client " + in_quotes(client.name) + " " + why + " with " + counted(unfinished, "unfinished task"));
   client.knows_of_wait = false;  // the client has left, so it need not hear that no task waits
   while (Task* task = client.tasks.front()) call_back(*task, client.id);
