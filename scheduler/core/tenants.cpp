@@ -91,7 +91,12 @@ void Core::State::forget_tenant(const std::string& key) {
     Family& family = (next++)->second;
     if (family.slots.erase(key) == 0) continue;
     for (Worker* const member : family.members) {
-      if (member->tenant == key) member->lingers = !member->is_without_tasks();
+      if (member->tenant != key) continue;
+      member->lingers = !member->is_without_tasks();
+      if (!member->lingers || !member->lists_abandoned || member->confirmed_cancels >= member->cancels) continue;
+      // Its cancelled tasks may still run. Until it reports them, their threads must not go to another process.
+      member->abandoned = member->threads;
+      refresh_credit(*member);
     }
     if (const Worker* const parent = family.parent()) send_process_orders(*parent);
     dissolve_if_needless(family);
