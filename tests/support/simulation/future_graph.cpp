@@ -116,6 +116,8 @@ bool FutureGraph::is_explained(const Node& node, const std::string& input, const
   if (failure.text == "garbled") return environment_.garbled_percent > 0;
   if (failure.kind == Kind::kWorkerLost && environment_.terms.max_lost_workers <= 3 && !environment_.deaths.empty())
     return true;
+  if (failure.kind == Kind::kCodeNotAvailable)  // A pinned task cannot avoid a worker with another library.
+    return spec_.pinned_percent > 0 && failure.text.find("libown.so") != std::string::npos;
   return spec_.pinned_percent > 0 && (failure.kind == Kind::kWorkerLost || failure.kind == Kind::kNoWorker ||
                                       (failure.kind == Kind::kRefused && failure.worker.empty()));
 }

@@ -134,8 +134,18 @@ bool WorkerProcess::fill(FromWorker& batch) {
   batch.values = store_.count();
   batch.leaving = outbound_.leaving;
   batch.abandoned = outbound_.abandoned;
-  if (!environment_.is_calm && environment_.random.chance(2))
+  if (!environment_.is_calm && environment_.random.chance(2)) {
     batch.build = {"", {{"libown.so", std::to_string(number_ % 2)}}};  // a task has loaded it
+    // Tasks never run with the wrong version, so this fault must end like all others.
+    if (number_ % 2 == 1) {
+      after(environment_.random.between(Duration{0}, std::chrono::seconds(2)), [this] {
+        if (!open_ || farewell_) return;
+        FromWorker corrected;
+        corrected.build = {"", {{"libown.so", "0"}}};
+        Dialler::send(std::move(corrected));
+      });
+    }
+  }
   outbound_ = {};
   outbound_.done = std::move(rest);
   return true;
