@@ -57,7 +57,8 @@ WorkerOptions completed(WorkerOptions options) {
 worker::ValueStoreLimits value_limits(const WorkerOptions& options, unsigned siblings) {
   rlimit descriptors{};
   getrlimit(RLIMIT_NOFILE, &descriptors);
-  return {*options.max_value_bytes / std::max(siblings, 1U), static_cast<std::size_t>(descriptors.rlim_cur / 2)};
+  return {*options.max_value_bytes / std::max(siblings, 1U), static_cast<std::size_t>(descriptors.rlim_cur / 2),
+          *options.max_value_bytes};
 }
 
 proto_resources::Allocation resources_of(const WorkerOptions& options) {

@@ -135,6 +135,20 @@ TEST(ValueStore, WithoutRoomKeepsNothing) {
   EXPECT_FALSE(store.keeps_values());
 }
 
+TEST(ValueStore, TakesOneValueBeyondItsShareWhileItIsEmpty) {
+  ValueStore store(ValueStoreLimits{.max_bytes = 10, .max_single_bytes = 100});
+  store.open();
+  std::string too_large(101, 'x');
+  std::string large(100, 'x');
+  std::string small(1, 'x');
+  EXPECT_EQ(store.admit(too_large), nullptr);
+  EXPECT_TRUE(store.has_room(large.size()));
+  const ValueStore::Value single = store.admit(large);
+  EXPECT_NE(single, nullptr);
+  EXPECT_FALSE(store.has_room(small.size()));
+  EXPECT_EQ(store.admit(small), nullptr);
+}
+
 TEST(ValueStore, IsOutlivedByItsValues) {
   auto store = std::make_unique<ValueStore>(ValueStoreLimits{.max_bytes = 100});
   store->open();

@@ -32,7 +32,11 @@ StoredValue::StoredValue(const std::shared_ptr<const proto_values::SharedBytes>&
     : bytes_(bytes->bytes()), checksum_(proto_values::checksum_of(bytes_.view)), location_(bytes->location()) {}
 
 std::shared_ptr<void> ValueStore::take_room(std::uint64_t bytes, std::size_t descriptors) {
-  if (!open_ || !take(room_->bytes, bytes, limits_.max_bytes)) return nullptr;
+  const auto take_as_single = [&] {
+    std::uint64_t empty = 0;
+    return bytes <= limits_.max_single_bytes && room_->bytes.compare_exchange_strong(empty, bytes);
+  };
+  if (!open_ || !(take(room_->bytes, bytes, limits_.max_bytes) || take_as_single())) return nullptr;
   if (!take(room_->descriptors, descriptors, limits_.max_descriptors)) {
     room_->bytes -= bytes;
     return nullptr;

@@ -67,6 +67,7 @@ struct ValueStoreLimits {
   std::uint64_t max_bytes = 0;  // of all values together; 0: nothing is stored
   // Each value in shared memory needs a descriptor. Beyond this limit, values are on the heap.
   std::size_t max_descriptors = std::numeric_limits<std::size_t>::max();
+  std::uint64_t max_single_bytes = 0;  // An empty store takes one value of this size, even beyond `max_bytes`.
 };
 
 // Thread-safe. Destroys values without holding its lock.
@@ -84,7 +85,10 @@ class ValueStore {
   void open() { open_ = true; }
 
   // Returns whether there is room for a value of this size at the moment.
-  bool has_room(std::uint64_t bytes) const { return room_->bytes + bytes <= limits_.max_bytes; }
+  bool has_room(std::uint64_t bytes) const {
+    const std::uint64_t used = room_->bytes;
+    return used + bytes <= limits_.max_bytes || (used == 0 && bytes <= limits_.max_single_bytes);
+  }
   // Returns whether there is room for the value. If so, its memory counts until it is destroyed.
   bool admit(const StoredValue& value);
   // Creates a value from `bytes` and admits it. Returns null and leaves `bytes` unchanged if there is no room.
