@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "proto/process_names.hpp"
 #include "scheduler/dashboard/errors_json.hpp"
 #include "scheduler/dashboard/streams_json.hpp"
 #include "scheduler/monitor/diagnosis.hpp"
@@ -128,6 +129,7 @@ class StatusWriter {
                      {"running", running(worker)},
                      {"memory_history", memory_history(worker)},
                      {"timeline", timelines(worker)}});
+      if (proto_processes::parts_of(worker.name).worker != worker.name) out.back()["own_process"] = true;
       if (query_.output_of == static_cast<std::uint64_t>(worker.id)) out.back()["output"] = worker.output;
     }
     return out;

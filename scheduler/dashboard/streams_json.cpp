@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "proto/process_names.hpp"
 #include "scheduler/dashboard/copies.hpp"
 #include "scheduler/dashboard/elements_json.hpp"
 #include "scheduler/dashboard/ended_json.hpp"
@@ -191,6 +192,7 @@ class Writer {
                          {"memory_limit", worker.memory_limit},
                          {"build", worker.build},
                          {"cpu", three_digits(worker.cpu)}});
+      if (proto_processes::parts_of(worker.name).worker != worker.name) workers.back()["own_process"] = true;
     }
     json ended = json::array();
     for (const EndedStream& one : snapshot_.ended) ended.push_back(ended_json(one, snapshot_));
