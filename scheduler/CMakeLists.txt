@@ -33,7 +33,7 @@ penstock_program(penstock-cli cli/access.cpp cli/connection.cpp cli/dashboard.cp
 set_target_properties(penstock-cli PROPERTIES OUTPUT_NAME penstock)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(penstock-cli
-  PRIVATE penstock_asio penstock_command_line penstock_runtime penstock_scheduler fmt::fmt OpenSSL::SSL
+  PRIVATE penstock_asio penstock_command_line penstock_peer_user penstock_runtime penstock_scheduler fmt::fmt OpenSSL::SSL
           nlohmann_json::nlohmann_json $<TARGET_NAME_IF_EXISTS:penstock_persist> $<TARGET_NAME_IF_EXISTS:penstock_postgres>)
 target_compile_definitions(penstock-cli PRIVATE PENSTOCK_HAS_PERSIST=$<TARGET_EXISTS:penstock_persist>)
 target_compile_options(penstock-cli PRIVATE -O0)  # its speed does not matter

@@ -1,16 +1,20 @@
 // A blocking TCP connection with optional TLS and a deadline, through which the program `penstock` reads a dashboard.
 #include "scheduler/cli/connection.hpp"
 
+#include <unistd.h>
+
 #include <array>
 #include <asio.hpp>
 #include <asio/ssl.hpp>
 #include <chrono>
 #include <optional>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "proto/access/certificate.hpp"
 #include "proto/access/openssl.hpp"
+#include "proto/access/peer_user.hpp"
 
 namespace penstock::cli {
 namespace {
@@ -87,6 +91,17 @@ bool Connection::start_tls(const std::string& authority) {
   state.distrust = std::string("its certificate is not trusted: ") + X509_verify_cert_error_string(verdict) +
                    (authority.empty() ? ". Name an access file of this cluster with --access"
                                       : ". For a proxy, name its authority in SSL_CERT_FILE");
+  return false;
+}
+
+bool Connection::is_of_another_user() {
+  // The kernel tells the user only after the server has accepted the connection.
+  while (!state_->error) {
+    const auto user = proto_access::user_of_peer(state_->socket.native_handle());
+    if (!absl::IsUnavailable(user.status())) return user.ok() && *user != geteuid() && *user != 0;
+    std::this_thread::sleep_for(std::chrono::milliseconds{1});
+    if (std::chrono::steady_clock::now() >= state_->deadline) state_->error = asio::error::timed_out;
+  }
   return false;
 }
 

@@ -19,6 +19,8 @@ class Connection {
   // signed, which is the cluster's authority in the PEM format, or empty. It also trusts a certificate for the host
   // from one of the system's authorities, because a proxy may stand before the dashboard.
   bool start_tls(const std::string& authority);
+  // Returns whether the server certainly belongs to another user of this machine than this one and root.
+  bool is_of_another_user();
   void write(const std::string& bytes);
   // Returns the next bytes, or an empty string at the end and after an error.
   std::string read();

@@ -99,7 +99,10 @@ void Dashboard::log_in() {
 nlohmann::json Dashboard::ask(const std::string& path, const std::string& method) {
   if (!credentials_.uses_tls()) {
     const std::string token = proto_token::from_environment();
-    return cli::ask(address_, path, {.ticket = token.empty() ? "" : scheduler::dashboard_key(token)}, method);
+    return cli::ask(address_, path,
+                    {.ticket = token.empty() ? "" : scheduler::dashboard_key(token),
+                     .is_only_for_own_user = options_.address.empty()},
+                    method);
   }
   const auto with_ticket = [&] {
     return cli::ask(address_, path, {credentials_.access()->authority, ticket_}, method);

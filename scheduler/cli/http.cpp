@@ -95,6 +95,11 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path, const 
     throw std::runtime_error("cannot use https with " + where + ": " + connection.error());
   }
   const bool has_ticket = !secrets.ticket.empty();
+  if (has_ticket && secrets.is_only_for_own_user && connection.is_of_another_user()) {
+    throw std::runtime_error("the dashboard at " + where +
+                             " belongs to another user. If you trust it with PENSTOCK_TOKEN, add --dashboard " +
+                             url.authority + ". Otherwise name your own dashboard with that option");
+  }
   connection.write(fmt::format("{} {}{} HTTP/1.1\r\nHost: {}\r\n{}Connection: close\r\n\r\n", method, url.path, path,
                                url.authority, has_ticket ? "Authorization: Bearer " + secrets.ticket + "\r\n" : ""));
   const Answer answer = read_answer(connection);

@@ -10,6 +10,7 @@ namespace penstock::cli {
 struct Secrets {
   std::string authority;  // for https: it has issued the scheduler's certificate; the system must trust others
   std::string ticket;     // sent as a bearer token
+  bool is_only_for_own_user = false;  // The user has not named the dashboard, so another user must not get the ticket.
 };
 
 struct LoginNeeded : std::runtime_error {
