@@ -61,6 +61,7 @@ set(compile_fail_cases
   keyed_process_copies_state
   keyed_process_no_output
   keyed_process_timers
+  listed_bit_field
   states_of_types
   loose_enum
   map_async_no_awaitable
