@@ -106,7 +106,9 @@ void Client::note_task_of(const std::shared_ptr<client::RepeatedCall>& call, det
 std::shared_ptr<client::RepeatedCall> client::Driver::repeat_later(SetUp call, std::vector<std::string> processes) {
   if (!options_.task_key.empty() || options_.has_thread_workers) return nullptr;
   add_globals(call);
-  return tenants_.repeat(std::move(call), std::move(processes));
+  auto repeated = tenants_.repeat(std::move(call), std::move(processes));
+  if (repeated != nullptr) repeated->excuse_losses_of(weak_from_this());
+  return repeated;
 }
 
 std::string client::Driver::tenant_key() const {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "client/ending/program_end.hpp"
@@ -24,8 +25,12 @@ class EffectsOfTask final : public detail::TaskEffects {
   }
 
   std::string finish() override {
+    EndWait patience(
+        {},
+        "a task has returned, but still waits for the tasks that it has submitted and that return nothing. It "
+        "keeps its resources meanwhile. If these tasks need the same resource, give it only to them");
     try {
-      effects.wait();
+      effects.wait(&patience);
     } catch (const std::exception& error) {
       return error.what();
     }
@@ -92,7 +97,9 @@ detail::CellPtr Effects::unfinished(std::size_t& index, std::size_t& tidied) {
 std::string Effects::wait(EndWait* patience) {
   std::size_t index = 0;
   std::size_t tidied = 0;
+  std::optional<detail::TaskWait> task_wait;  // A task does not take its thread back between two steps.
   while (const detail::CellPtr cell = unfinished(index, tidied)) {
+    if (!task_wait) task_wait.emplace();
     if (patience == nullptr) {
       cell->wait();
       continue;

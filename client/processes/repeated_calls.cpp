@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "client/wire.hpp"
+#include "penstock/task_error.hpp"
 
 namespace penstock::client {
 namespace {
@@ -11,6 +12,18 @@ namespace {
 // The client and the scheduler keep the calls in their memory.
 constexpr std::size_t kMostRepeats = 10'000;
 constexpr std::size_t kMostRepeatBytes = std::size_t{256} << 20;
+
+bool is_loss(const std::exception_ptr& error) {
+  try {
+    std::rethrow_exception(error);
+  } catch (const WorkerLost&) {
+    return true;
+  } catch (const NoWorker&) {
+    return true;
+  } catch (...) {
+    return false;
+  }
+}
 
 }  // namespace
 
@@ -21,7 +34,33 @@ void encode(const SetUp& call, v1::SetUps& to) {
   encoded.set_is_repeated(call.is_repeated);
 }
 
+class RepeatedCall::Losses {
+ public:
+  void note_end_of(const detail::CellPtr& task) {
+    const detail::MutexLock lock(mutex_);
+    const std::exception_ptr& error = task->outcome().error;
+    has_succeeded_ = has_succeeded_ || !error;
+    if (error && is_loss(error)) lost_.push_back(task);
+    if (!has_succeeded_) return;
+    for (const detail::CellPtr& each : std::exchange(lost_, {})) each->note_unwanted();
+  }
+
+ private:
+  detail::Mutex mutex_;
+  bool has_succeeded_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::vector<detail::CellPtr> lost_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+RepeatedCall::RepeatedCall() : losses_(std::make_shared<Losses>()) {}
+
 void RepeatedCall::add_task(detail::CellPtr task) {
+  // A cell counts as settled before its watchers run, so the end of the client waits for this further cell.
+  const auto judged = std::make_shared<detail::Cell>();
+  detail::note_effect(port_, judged);
+  task->watch([losses = losses_, weak = std::weak_ptr(task), judged] {
+    if (const detail::CellPtr ended = weak.lock()) losses->note_end_of(ended);
+    judged->settle({});
+  });
   const detail::MutexLock lock(mutex_);
   tasks_.push_back(std::move(task));
 }

@@ -13,6 +13,7 @@
 #include "cluster.pb.h"
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/task_port.hpp"
 
 namespace penstock::client {
 
@@ -22,11 +23,19 @@ void encode(const SetUp& call, v1::SetUps& to);
 // The tasks of one call. run_on_all() holds it until it has added all of them. Thread-safe.
 class RepeatedCall {
  public:
+  RepeatedCall();
+  // Call it before add_task(). The end of this client then ignores the tasks that were lost with their process, if the
+  // call has succeeded elsewhere, because the next process repeats it.
+  void excuse_losses_of(std::weak_ptr<detail::TaskPort> port) { port_ = std::move(port); }
   void add_task(detail::CellPtr task);
   bool has_succeeded() const;  // in any process
   bool has_ended() const;      // in all processes
 
  private:
+  class Losses;
+
+  const std::shared_ptr<Losses> losses_;  // The tasks keep it, because they may end after the call is decided.
+  std::weak_ptr<detail::TaskPort> port_;
   mutable detail::Mutex mutex_;
   std::vector<detail::CellPtr> tasks_ PENSTOCK_GUARDED_BY(mutex_);
 };

@@ -7,6 +7,7 @@
 #include <asio/post.hpp>
 #include <csignal>
 #include <cstdlib>
+#include <future>
 #include <iostream>
 #include <numeric>
 #include <penstock/penstock.hpp>
@@ -135,6 +136,43 @@ TEST_F(ProgramEnd, DrainsStreamsBeforeItDestroysStaticObjects) {
     std::exit(0);
   };
   EXPECT_EXIT(body(), ExitedWithCode(0), "sum 10");
+}
+
+TEST_F(ProgramEnd, DoesNotRunAStreamWithoutAHandleIntoDestroyedVariables) {
+  const auto body = [] {
+    const auto numbers = from_iterable(std::vector<int>(1000), {.loop = LoopThread()});
+    numbers.scatter(processes()).map(late).gather().sink(say);
+    numbers.start();
+  };
+  EXPECT_EXIT(returns_from_main(body), ExitedWithCode(1), "without a handle");
+}
+
+TEST_F(ProgramEnd, IsQuietIfAStreamWithoutAHandleHasDeliveredEverything) {
+  const auto body = [] {
+    static std::promise<void> last;
+    {
+      const auto numbers = from_iterable(std::vector{1, 2, 3}, {.loop = LoopThread()});
+      numbers.scatter(processes()).map(late).gather().sink([](int x) {
+        if (x == 3) last.set_value();
+      });
+      numbers.start();
+    }
+    last.get_future().wait();
+  };
+  EXPECT_EXIT(returns_from_main(body), ExitedWithCode(0), "^$");
+}
+
+TEST_F(ProgramEnd, ExcusesALostCallOfRunOnAllThatHasSucceededElsewhere) {
+  const auto body = [] {
+    const Client client = Client::local({.workers = 2, .dashboard = false});
+    client.wait_for_workers(2);
+    const int victim = client.submit([] { return getpid(); }).get();
+    const auto die_in = [](int process) {
+      if (getpid() == process) raise(SIGKILL);
+    };
+    client.run_on_all(die_in, victim);
+  };
+  EXPECT_EXIT(returns_from_main(body), ExitedWithCode(0), "");
 }
 
 TEST_F(ProgramEnd, FailsWithTheUnhandledErrorOfAStream) {

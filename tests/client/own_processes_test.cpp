@@ -118,7 +118,8 @@ TEST_F(ClientWithOwnProcesses, ServesManyClientsAtOnceAndInARow) {
 TEST_F(ClientWithOwnProcesses, RepeatsEachSuccessfulCallOfRunOnAllOnceAfterARestart) {
   for (const Client& each : {client, Client::local({.workers = 1, .dashboard = false})}) {
     for (const auto& [name, done] : each.run_on_all(add_to_factor, 2)) done.get();
-    for (const auto& [name, done] : each.run_on_all([] { throw std::runtime_error("no"); })) done.wait();
+    for (const auto& [name, done] : each.run_on_all([] { throw std::runtime_error("no"); }))
+      EXPECT_THROW(done.get(), TaskRaised);
     for (const auto& [name, done] : each.run_on_all([] { factor *= 10; })) done.get();
     for (const auto& [name, result] : each.run_on_all(times_factor, 1)) EXPECT_EQ(result.get(), 30);
     for (const auto& [name, process] : each.run_on_all(process_id)) {
