@@ -66,7 +66,7 @@ void declare(CommandLine& line, ProgramOptions& options) {
                  "Default: host name, process id and random letters"},
                 options.settings.name);
   line.add_size({"--memory-limit", "SIZE", "PENSTOCK_WORKER_MEMORY_LIMIT",
-                 "Memory limit of each worker, such as 4GiB. A worker that exceeds it by 20 % is restarted.\n"
+                 "Memory limit of each worker process, such as 4GiB. One that exceeds it by 20 % is restarted.\n"
                  "0 means unlimited"},
                 options.settings.memory_limit);
   line.add_text(

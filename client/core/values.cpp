@@ -204,7 +204,8 @@ void Core::made(ValueId id, Result&& result, Duration run, Actions& out) {
     result = std::make_unique<Failure>(
         Failure{FailureKind::kInputLost, "",
                 "its result was lost and computed again, and now differs from the one that was already used. Make the "
-                "function deterministic, for example with a seed as an argument, or get() the result and pass that on",
+                "function deterministic, for example with a seed as an argument, or get() the result and pass that on. "
+                "Measured times and the order of a hash table differ too: leave the times out, and use std::map",
                 value.plan->terms.label});
   }
   if (auto* const failure = std::get_if<FailurePtr>(&result)) {
