@@ -72,10 +72,10 @@ def succeeds(program, seconds=120):
     return program
 
 
-def reconnects(process, action):
+def reconnects(process, action, sessions=1):
     before = process.log().count("reconnected")
     action()
-    wait_until(lambda: process.log().count("reconnected") > before, f"{process.name} to reconnect")
+    wait_until(lambda: process.log().count("reconnected") >= before + sessions, f"{process.name} to reconnect")
 
 
 def pause(pids, seconds):
@@ -216,7 +216,7 @@ def keeps_the_tasks_and_values_of_a_worker_through_cuts_and_an_outage(cluster):
     worker = net.worker()
     program = net.holding("hold")
     for _ in range(4):
-        reconnects(worker, net.of_workers.cut)
+        reconnects(worker, net.of_workers.cut, sessions=len(worker.children()))  # The client's processes have their own.
     net.of_workers.flows.clear()
     net.scheduler.wait_for_log("worker 'w' is lost .silent")
     net.release("task")
