@@ -166,7 +166,8 @@ def gives_an_uploaded_library_to_its_program_despite_an_rpath_and_to_no_tool(clu
     cluster.scheduler()
     cluster.start("host", ["env", "-C", folder / "worker", cluster.worker_bin, "--scheduler", cluster.address, "--accept-uploads"])
     for command, output in (folder / "tool", "12 11\n"), ("$PROGRAM factor", "12 12\n"):
-        program = cluster.start("products", ["env", "-C", folder / "client", cluster.build / "tests/integration/products_with_rpath", "shell", command],
+        in_folder_of_worker = f"cd {folder}/worker && {command}"
+        program = cluster.start("products", ["env", "-C", folder / "client", cluster.build / "tests/integration/products_with_rpath", "shell", in_folder_of_worker],
                                 {"PENSTOCK_SCHEDULER": cluster.address})
         assert program.wait() == 0 and program.out() == output, program.out() + program.log()
 
