@@ -113,31 +113,31 @@ class PlanGlobals final : public TaskGlobals {
   // Returns why the task is refused, or an empty text.
   std::string enter() {
     end_task();
-    Process& own = process();
-    detail::UniqueLock lock(own.mutex);
+    detail::UniqueLock lock(process().mutex);
     if (!is_found_) find_variables();
     if (is_refused_) return refusal_;
     const auto disturbs = [&] {
-      own.mutex.assume_held();
-      return own.surroundings != surroundings_ || std::ranges::any_of(sent_, [&](const SentVariable& each) {
-               own.mutex.assume_held();
-               return own.installer.has_other(each);
+      process().mutex.assume_held();
+      return process().surroundings != surroundings_ || std::ranges::any_of(sent_, [](const SentVariable& each) {
+               process().mutex.assume_held();
+               return process().installer.has_other(each);
              });
     };
     // A task that needs other values waits until no task runs, and later tasks wait behind it.
-    if (!own.running.empty() && (own.queued > 0 || disturbs())) {
-      ++own.queued;
-      const std::uint64_t turn = own.turns;
-      while (!own.running.empty() && (own.turns == turn || disturbs())) own.changed.wait(lock.native());
-      --own.queued;
+    if (!process().running.empty() && (process().queued > 0 || disturbs())) {
+      ++process().queued;
+      const std::uint64_t turn = process().turns;
+      while (!process().running.empty() && (process().turns == turn || disturbs()))
+        process().changed.wait(lock.native());
+      --process().queued;
     }
-    if (own.surroundings != surroundings_) {
-      own.surroundings.clear();
+    if (process().surroundings != surroundings_) {
+      process().surroundings.clear();
       if (std::string refusal = adopt(message_.surroundings()); !refusal.empty()) return refusal;
-      own.surroundings = surroundings_;
+      process().surroundings = surroundings_;
     }
     if (std::string refusal = install(); !refusal.empty()) return refusal;
-    own.running.push_back(this);
+    process().running.push_back(this);
     running_here.plan = this;
     return "";
   }
@@ -228,13 +228,15 @@ class PlanGlobals final : public TaskGlobals {
   }
 
   void add_generators(const SentVariable& sent) PENSTOCK_REQUIRES(process().mutex) {
-    const Installer& installer = process().installer;
     const Range memory = sent.variable->range();
     const std::string& name = sent.message->name();
     const bool may_be_unique = sent.variable->guard != 0 && sent.message->is_initial() && message_.has_entropy();
-    if (!installer.has(sent) || installer.is_unique(*sent.variable) || may_be_unique || seeded_.contains(name)) return;
+    if (!process().installer.has(sent) || process().installer.is_unique(*sent.variable) || may_be_unique ||
+        seeded_.contains(name))
+      return;
     for (Generator& twister : Generator::twisters_in(memory, name)) generators_.push_back(std::move(twister));
-    if (sent.message->is_generator() || (installer.was_different(*sent.variable) && sent.variable->size <= 8 * kWord))
+    if (sent.message->is_generator() ||
+        (process().installer.was_different(*sent.variable) && sent.variable->size <= 8 * kWord))
       generators_.push_back(Generator::small(memory, name, !sent.message->is_generator()));
     has_checks_ = true;
   }

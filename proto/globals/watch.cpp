@@ -384,7 +384,7 @@ WatchPtr Watches::of(std::span<const detail::Stage> stages, bool is_pinned) {
   const std::uint64_t libraries = detail::library_generation();
   const detail::MutexLock lock(shared_->mutex);
   if (std::exchange(shared_->libraries, libraries) != libraries) shared_->watches.clear();
-  const std::vector<Word>& set_ups = shared_->set_ups;
+  std::vector<Word> set_ups = shared_->set_ups;
   const bool is_known = std::ranges::all_of(roots, [&](Word root) { return std::ranges::count(set_ups, root) > 0; });
   const Role role = !is_pinned ? Role::kTask : is_known ? Role::kSetUp : Role::kPinnedTask;
   if (!roots.empty() && role != Role::kSetUp) roots.insert(roots.end(), set_ups.begin(), set_ups.end());

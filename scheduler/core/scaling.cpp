@@ -29,6 +29,14 @@ void count_queued_tasks(const Worker& worker) {
   worker.assigned.back()->lane->requirement->backlog += active - worker.threads;
 }
 
+// Returns how many tasks of the tenant have a thread in this family, and wait only for the start of their first process.
+std::size_t awaited_threads(const Family& family, const std::string& tenant) {
+  const auto slot = family.slots.find(tenant);
+  const bool is_starting = slot != family.slots.end() && slot->second.failure.empty() &&
+                           std::ranges::count(family.members, tenant, &Worker::tenant) == 0;
+  return is_starting && family.has_free_thread() ? family.threads - family.busy_threads : 0;
+}
+
 }  // namespace
 
 // ---- more workers -------------------------------------------------------------------------------
@@ -70,6 +78,10 @@ void Core::State::measure_backlogs() {
       requirement.backlog_since.reset();
     } else if (!requirement.backlog_since) {
       requirement.backlog_since = now;
+    }
+    for (const auto& [name, family] : families) {
+      requirement.backlog -=
+          std::min<std::uint64_t>(requirement.backlog, awaited_threads(family, requirement.kit.tenant));
     }
   });
 }

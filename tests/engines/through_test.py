@@ -78,6 +78,7 @@ def grows_from_zero_on_this_machine(cluster):
     assert cluster.stream(1, 1).wait() == 0
     os.remove(copy)  # later workers still run the same build
     stream = cluster.stream(1)
+    wait_for_machines(stream, 1)
     cluster.wait_for_metric("workers", 2)
     stop(stream)
     cluster.wait_for_metric("workers", 0)
