@@ -189,6 +189,7 @@ void Driver::add(ClientLink::Outgoing& message, Action& action) {
 }
 
 void Driver::settle(Settle&& end) {
+  if (!has_result_.load(std::memory_order_relaxed)) has_result_ = true;
   if (const auto* const input = std::get_if<FailedInput>(&end.outcome)) {
     // Without Outcome::failed, because retry() is for the task of the input. This one has never run.
     return input->receiver->watch([from = input->receiver, to = end.receiver] {

@@ -211,7 +211,20 @@ bool Driver::has_room() const {
                                      load.bytes < options_.max_bytes && load.plans < kMaxPlans);
 }
 
+// Tasks travel alone until a result shows that they are short. A quick loop would send tens of thousands of them while the
+// client's first process starts. So it pauses once, when the workers have enough to begin with.
+void Driver::wait_for_first_result(TimePoint deadline) {
+  constexpr std::size_t kEnoughTasks = 1024;
+  constexpr std::chrono::milliseconds kLongestPause{100};
+  if (has_result_.load(std::memory_order_relaxed) || ++first_tasks_ != kEnoughTasks || !options_.task_key.empty())
+    return;
+  handle(Tick{});
+  changes_.wait(std::min(deadline, std::chrono::steady_clock::now() + kLongestPause),
+                [this] { return has_result_.load(); });
+}
+
 void Driver::wait_for_room(TimePoint deadline) {
+  wait_for_first_result(deadline);
   if (has_room()) return;
   handle(Tick{});  // tasks that wait for more tasks would wait in vain
   const auto end = deadline != TimePoint::max() ? std::optional(deadline) : std::nullopt;

@@ -15,7 +15,6 @@ penstock_library(penstock_worker
   stop_requests.cpp
   task_threads.cpp
   wire.cpp
-  with_globals.cpp
   worker.cpp
   crash/crash_handler.cpp
   crash/crash_text.cpp

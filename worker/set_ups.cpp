@@ -91,6 +91,7 @@ Binder after_set_ups(std::shared_ptr<SetUps> set_ups, Binder bind) {
     // The stages that every worker has only move values, which the set-ups themselves may need.
     if (stages.front().module.empty()) return bind(stages);
     return [set_ups, run = bind(stages)](const TaskInput& input) -> Result {
+      if (set_ups->are_made()) return run(input);
       if (std::optional<Failure> failure = set_ups->run()) return *std::move(failure);
       return run(input);
     };

@@ -28,6 +28,8 @@ class SetUps {
   void repeat(std::uint32_t number, const std::string& serialised, const Binder& bind);
   // Makes the calls that are left, or waits for the thread that makes them. Returns the failure of the calling task.
   std::optional<Failure> run();
+  // Returns whether run() has nothing to do.
+  bool are_made() const { return is_defined_ && made_ >= count_; }
 
  private:
   struct Call {

@@ -181,10 +181,16 @@ PlanFunction bind_stages(std::span<const detail::Stage> stages) {
   absl::StatusOr<detail::BoundPlan> bound = detail::BoundPlan::bind(stages);
   if (!bound.ok()) return always(unrunnable(bound.status(), stages));
   const bool returns_nothing = *bound->steps().back().entry->result == typeid(std::monostate);
-  return with_globals(stages.front(), returns_nothing,
-                      [plan = std::make_shared<const detail::BoundPlan>(*std::move(bound))](const TaskInput& input) {
-                        return run(*plan, input);
-                      });
+  return [plan = std::make_shared<const detail::BoundPlan>(*std::move(bound)),
+          globals = proto_globals::TaskGlobals::from(stages.front().globals, returns_nothing)](
+             const TaskInput& input) -> Result {
+    if (!globals) return run(*plan, input);
+    try {
+      return run_with(*globals, plan->steps().front().function, [&] { return run(*plan, input); });
+    } catch (const detail::MissingSharedValue& missing) {
+      return Failure{FailureKind::kInputLost, proto_limits::kSharedValue, missing.name(), ""};
+    }
+  };
 }
 
 void wire::encode_hello(const Identity& identity, WorkerBatch& to) {

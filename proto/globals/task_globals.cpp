@@ -88,12 +88,12 @@ class PlanGlobals final : public TaskGlobals {
       if (std::string refusal = process().serves_one_client ? enter() : compare(); !refusal.empty()) return refusal;
     }
     errno = 0;
-    return "";
+    return {};
   }
 
   std::string after(bool has_succeeded) override {
     const bool has_used_bad_address = errno == EFAULT;
-    if (running_here.plan != this || (!has_used_bad_address && !has_checks_.load(std::memory_order_relaxed))) return "";
+    if (running_here.plan != this || (!has_used_bad_address && !has_checks_.load(std::memory_order_relaxed))) return {};
     const detail::MutexLock lock(process().mutex);
     if (failure_) std::rethrow_exception(std::exchange(failure_, nullptr));
     // The system reports an address of the client as an error, which the task may have ignored.

@@ -155,7 +155,7 @@ TEST_F(TransformReduce, AddsResultsOfAnotherTypeWithASecondOverload) {
 template <class T, class Combine, class Term>
 bool is_refused(const Client& client, T initial, Combine combine, Term term, int length = 1000) {
   try {
-    client.transform_reduce(iota(1, 1 + length), initial, combine, term);
+    client.transform_reduce(iota(1, 1 + length), std::move(initial), combine, term);
     return false;
   } catch (const Error& error) {
     EXPECT_NE(std::string(error.what()).find("`combine` is not associative"), std::string::npos) << error.what();
