@@ -195,7 +195,9 @@ class Copier {
         use_.pointers.contains(at) || (type().starts_with("std::unique_ptr<") && variable_.size == kWord);
     // The nodes of a container point to each other, so one of them alone is of no use.
     if (!found && is_pointer && may_follow_pointers_ && (!may_own() || variable_.size == kWord)) {
-      if (const Word size = size_of_block(word)) found = {Part::POINTER, word, size, size};
+      const Word size = size_of_block(word);
+      if (size != 0 && count_pointers(variable_, {word, word + size + 1}) == 1)
+        found = {Part::POINTER, word, size, size};
     }
     if (!found || !add_part(block, at, *found, 0, has_only_numbers || found->kind == Part::BITS)) return 0;
     if (found->kind != Part::SHORT_STRING) to_.blocks.push_back({word, word + found->capacity + 1});
@@ -271,6 +273,14 @@ class Copier {
 };
 
 }  // namespace
+
+std::size_t count_pointers(const Variable& variable, Range block) {
+  std::size_t count = 0;
+  for (Word at = -variable.address % kWord; at + kWord <= variable.size; at += kWord) {
+    if (block.contains(number_at(variable.address + at))) ++count;
+  }
+  return count;
+}
 
 Capture capture(const Variable& variable, const Use& use) {
   Capture captured;

@@ -22,6 +22,9 @@ struct Capture {
 
 Capture capture(const Variable& variable, const Use& use);
 
+// Returns how many words of the variable point into the block.
+std::size_t count_pointers(const Variable& variable, Range block);
+
 // Returns the call that sends a variable.
 std::string line_of_set_up(const std::string& name);
 // Returns the error for a variable that cannot be sent, with the line of set_up() that sends it.

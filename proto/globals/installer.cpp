@@ -65,7 +65,7 @@ bool Installer::has(const SentVariable& sent) const {
 std::string Installer::install(const SentVariable& sent, bool frees) {
   const v1::GlobalVariable& message = *sent.message;
   const Variable& variable = *sent.variable;
-  if (has(sent)) return "";
+  if (has(sent) && message.refusal().empty()) return "";
   const bool is_whole = message.addresses().empty() && message.refusal().empty();
   if (const auto found = states_.find(&variable);
       found != states_.end() && found->second.is_of_set_up &&
@@ -129,7 +129,7 @@ void Installer::leave_to_set_up(const SentVariable& sent, bool has_entropy) {
 }
 
 void Installer::undo_all() {
-  for (auto& [variable, state] : states_) state.written.undo(/*frees=*/false);
+  for (auto& [variable, state] : states_) state.written.undo(/*frees=*/true);
   states_.clear();
 }
 

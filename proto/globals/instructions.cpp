@@ -109,6 +109,7 @@ Instruction describe_x86(const cs_insn& from) {
     to.index = x86_register(memory->mem.index);
     to.offset = static_cast<Word>(memory->mem.disp) + (memory->mem.base == X86_REG_RIP ? from.address + from.size : 0);
     to.size = memory->size;
+    if (name == "add") to.result = first;  // It may add a pointer to an index.
   } else if (is_move || name == "add" || to.flow != Flow::kNext) {
     to.effect = Effect::kCompute;
     to.offset = std::exchange(to.constant, 0);

@@ -12,9 +12,13 @@
 
 namespace penstock::proto_globals {
 
+inline constexpr std::string_view kInterceptor = "__interceptor_";
+
 class KnownCall {
  public:
-  explicit KnownCall(std::string_view name) : name_(name) {}
+  // A program that clang has built with a sanitizer contains wrappers of the system's functions.
+  explicit KnownCall(std::string_view name)
+      : name_(name.substr(name.starts_with(kInterceptor) ? kInterceptor.size() : 0)) {}
 
   // A program may link its own allocator, whose variables must stay as they are.
   bool manages_memory() const {

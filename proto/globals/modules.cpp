@@ -16,6 +16,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/tasks/libraries.hpp"
 #include "penstock/detail/tasks/stage.hpp"
+#include "proto/globals/known_calls.hpp"
 #include "runtime/tasks/module_list.hpp"
 
 // NOLINTBEGIN: the linker has chosen these names
@@ -231,7 +232,12 @@ void Module::list_symbols() {
 
 const Symbol* Module::symbol_at(Word address) {
   if (symbols_.empty()) list_symbols();
-  const Symbol* const last = last_beginning_by(symbols_, address);
+  const Symbol* last = last_beginning_by(symbols_, address);
+  // Of the names of a sanitizer's wrapper, this one shows that it is no code of the user.
+  for (const Symbol* alias = last;
+       alias != nullptr && alias != symbols_.data() && alias[-1].address == last->address;) {
+    if ((--alias)->name.starts_with(kInterceptor)) last = alias;
+  }
   return last != nullptr && last->range().contains(address) ? last : nullptr;
 }
 

@@ -32,7 +32,7 @@ class Code {
     facts = facts_of(decode({static_cast<const char*>(pointer_to(function.address)), function.size}, function.address),
                      module.whole, module.relocated);
     for (const Fact& fact : facts) {
-      if (fact.kind == Fact::Kind::kCall && callee(module, fact.target).name == "__cxa_atexit")
+      if (fact.kind == Fact::Kind::kCall && KnownCall(callee(module, fact.target).name).is({"__cxa_atexit"}))
         note_destructor(module, fact.arguments[0], fact.arguments[1].address);
     }
     return facts;

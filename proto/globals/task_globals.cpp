@@ -206,7 +206,8 @@ class PlanGlobals final : public TaskGlobals {
     Installer& installer = process().installer;
     bool has_installed = false;
     for (const SentVariable& each : sent_) {
-      if (installer.has(each) || (is_set_up_ && !suits_set_up(*each.message))) continue;
+      if ((installer.has(each) && each.message->refusal().empty()) || (is_set_up_ && !suits_set_up(*each.message)))
+        continue;
       if (std::string refusal = installer.install(each, process().waiting == 0); !refusal.empty()) return refusal;
       has_installed = true;
     }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <optional>
-#include <span>
+
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -324,14 +324,12 @@ void VariableWatch::describe(const Watched& watched, v1::Globals& to) const {
   message.set_is_read_only(!use.is_taken && !message.is_assigned());
   message.set_is_output(use.is_stored && use.is_indexed && !use.is_loaded && !use.is_passed);
   // A block gets a new address on the worker. A second pointer into it would not follow, and code may compare the two.
-  std::vector<Word> pointers;
-  for (int i = 0; use.is_loaded && i < message.addresses_size(); i += 3) pointers.push_back(message.addresses(i));
-  for (const Range block : captured.blocks) pointers.push_back(block.begin);
-  for (const Watched& other : pointers.empty() ? std::span<const Watched>() : watched_) {
-    for (const Range block : other.image->captured.blocks) {
-      const auto count = std::ranges::count_if(pointers, [block](Word pointer) { return block.contains(pointer); });
-      if (count > (&other == &watched ? 1 : 0)) message.set_refusal(cannot_be_sent(message));
-    }
+  constexpr Word kLargestSearched = 1024;
+  if (size > kLargestSearched || (!use.is_loaded && captured.blocks.empty())) return;
+  for (const Watched& other : watched_) {
+    const auto is_shared = [&](Range block) { return count_pointers(*watched.variable, block) > 0; };
+    if (&other != &watched && std::ranges::any_of(other.image->captured.blocks, is_shared))
+      message.set_refusal(cannot_be_sent(message));
   }
 }
 

@@ -83,8 +83,8 @@ long (*operation)(long) = nullptr;
 std::function<long(long)> callback;
 const char* path = nullptr;
 int descriptor = -1;
-int* first = nullptr;
-int* last = nullptr;
+int* first = new int[3]();
+int* last = first + 3;
 Plain other_plain;
 Plain* current = &plain;
 std::map<int, long>& registry() {
@@ -284,11 +284,7 @@ const std::map<std::string, Case>& cases() {
       {"function", {choose_operation, [](long input) { return operation(input); }, choose_operation}},
       {"callback", {[](int) { callback = twice; }, [](long input) { return callback(input); }}},
       {"path", {[](int) { path = std::getenv("CASE_FILE"); }, [](long) -> long { return std::ifstream(path).get(); }}},
-      {"two_pointers",
-       {[](int) {
-          first = new int[3]{1, 2, 3}, last = first + 3;
-        },
-        [](long) { return *first + (last - first); }}},
+      {"two_pointers", {[](int) { first[0] = 1; }, [](long) { return *first + (last - first); }}},
       {"chosen_struct",
        {[](int round) { other_plain.low = 5, current = round == 0 ? &plain : &other_plain; },
         [](long) -> long { return current->low; }}},
