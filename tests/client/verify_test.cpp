@@ -65,9 +65,9 @@ TEST_F(Verify, NamesTheFunctionTheArgumentsBothResultsAndTheUsualCauses) {
   const LoggedProblems problems;
   rate = 3;
   EXPECT_EQ(client.submit(charge, 7).get(), 7);
-  EXPECT_THAT(problems.text, AllOf(HasSubstr("charge"), HasSubstr("arguments (7), it returns 7 there"),
-                                   HasSubstr("it returns 21"), HasSubstr("global variables"), HasSubstr("seeds"),
-                                   HasSubstr("relative paths"), HasSubstr("threads")));
+  EXPECT_THAT(problems.text,
+              AllOf(HasSubstr("charge"), HasSubstr("arguments (7), it returns 7 there"), HasSubstr("it returns 21"),
+                    HasSubstr("global variables"), HasSubstr("random numbers"), HasSubstr("measured times")));
 }
 
 TEST_F(Verify, IsSilentAfterASetUp) {
