@@ -222,8 +222,8 @@ void Module::list_symbols() {
   // that of its code, and that of a record whose fourth number is its size.
   const Elf64_Shdr* const index = table == nullptr ? section(".eh_frame_hdr") : nullptr;
   const std::span<const std::int32_t> offsets = entries<std::int32_t>(index);
+  const Word origin = index == nullptr ? 0 : loaded.base + index->sh_addr;
   for (std::size_t i = 3; i + 1 < offsets.size() && (i - 3) / 2 < static_cast<std::size_t>(offsets[2]); i += 2) {
-    const Word origin = loaded.base + index->sh_addr;
     symbols_.push_back({origin + offsets[i], number_at<std::uint32_t>(origin + offsets[i + 1] + 12), "", true});
   }
   std::ranges::sort(symbols_, {}, &Symbol::address);
