@@ -106,8 +106,8 @@ def profiles_without_disturbing_a_task(cluster):
     wait_until(lambda: running(cluster, "be_difficult")["total_done"] > done, "further results")
     assert program.process.poll() is None and running(cluster, "be_difficult")["failed"] == 0, program.log()
     assert not api(cluster, "overview")["exits"], scheduler.log() + worker.log()
-    for pid in program.pid, *worker.children():
-        wait_until(lambda pid=pid: not is_sampled(pid), "the end of the sampling thread")
+    for processes in f"--pid={program.pid}", f"--ppid={worker.pid}":  # The children of the tasks come and go.
+        wait_until(lambda processes=processes: not are_sampled(processes), "the end of the sampling thread")
     program.kill()
 
     program = start(cluster, "alone", "reset_handlers")
@@ -115,8 +115,8 @@ def profiles_without_disturbing_a_task(cluster):
     assert program.process.poll() is None, program.log()
 
 
-def is_sampled(pid):
-    return "penstock-prof" in subprocess.run(["ps", "-L", "-o", "comm=", "-p", str(pid)], capture_output=True, text=True, check=True).stdout
+def are_sampled(processes):
+    return "penstock-prof" in subprocess.run(["ps", "-L", "-o", "comm=", processes], capture_output=True, text=True, check=True).stdout
 
 
 def profiles_a_program_without_a_cluster_or_debug_information(cluster):
