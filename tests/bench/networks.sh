@@ -10,26 +10,7 @@ set -euo pipefail
 case ${1:-} in -h | --help) sed -n '2,8s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 cd "$(dirname "$0")/../.."
 . tests/bench/prepare.sh
-work=$PWD/build/networks
 deploy/install-packages.sh build extended
-
-# Usage: build SOURCE FOLDER [CMAKE OPTIONS...]
-build() {
-  { cmake -S "$1" -B "$2" -G Ninja -DCMAKE_BUILD_TYPE=Release "${@:3}" && cmake --build "$2"; } >"$logs/build" 2>&1 ||
-    { tail -n 40 "$logs/build" >&2; exit 1; }
-}
-
-# Usage: build_version NAME SOURCE
-build_version() {
-  say "building the $1 version"
-  build "$2" "$work/$1-build" -DPENSTOCK_BUILD_{TESTS,EXAMPLES,BENCHMARKS,CONNECTORS,POSTGRES,PARQUET,FORMATS,PERSIST,S3}=OFF
-  cmake --install "$work/$1-build" --prefix "$work/$1" >/dev/null
-  build tests/bench/networks "$work/$1-bench" -DCMAKE_PREFIX_PATH="$work/$1"
-}
-
-mkdir -p "$work/source"
-git archive "${1:-bb20f669}" | tar -x -C "$work/source"
-build_version old "$work/source"
-build_version new .
+build_two_versions networks "${1:-bb20f669}"
 say "measuring"
-unshare --net python3 tests/bench/networks/measure.py "$work"
+unshare --net python3 tests/bench/networks/measure.py "$PWD/build/networks"

@@ -15,6 +15,29 @@ build_benchmarks() {
   cmake --build --preset release --target "$@" >&2
 }
 
+# Usage: build_project SOURCE FOLDER [CMAKE OPTIONS...]
+build_project() {
+  { cmake -S "$1" -B "$2" -G Ninja -DCMAKE_BUILD_TYPE=Release "${@:3}" && cmake --build "$2"; } >"$logs/build" 2>&1 ||
+    { tail -n 40 "$logs/build" >&2; exit 1; }
+}
+
+# Usage: build_two_versions NAME COMMIT
+# Installs COMMIT as `old` and these sources as `new`, in build/NAME. Builds the project tests/bench/NAME against each of
+# them, in `old-bench` and `new-bench`.
+build_two_versions() {
+  local work=$PWD/build/$1 version
+  local -A sources=([old]=$work/source [new]=.)
+  mkdir -p "$work/source"
+  git archive "$2" | tar -x -C "$work/source"
+  for version in old new; do
+    say "building the $version version"
+    build_project "${sources[$version]}" "$work/$version-build" \
+      -DPENSTOCK_BUILD_{TESTS,EXAMPLES,BENCHMARKS,CONNECTORS,POSTGRES,PARQUET,FORMATS,PERSIST,S3}=OFF
+    cmake --install "$work/$version-build" --prefix "$work/$version" >/dev/null
+    build_project "tests/bench/$1" "$work/$version-bench" -DCMAKE_PREFIX_PATH="$work/$version"
+  done
+}
+
 # Installs the libraries to compare with, and sets `python`.
 install_peers() {
   /usr/bin/python3 tests/bench/loopback.py true  # fails before the long download if Ray could not be started

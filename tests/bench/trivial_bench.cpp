@@ -1,7 +1,7 @@
-// Measures the rate of trivial futures and of empty elements, with two worker processes. It uses only calls that released
-// versions have, so that they can be compared.
+// Measures the rate of trivial futures and of empty elements, with two worker processes or on the cluster at ADDRESS. It uses
+// only calls that released versions have, so that they can be compared.
 //
-//   trivial_bench futures|elements|unordered COUNT
+//   trivial_bench futures|elements|unordered COUNT [ADDRESS]
 #include <chrono>
 #include <iostream>
 #include <penstock/penstock.hpp>
@@ -33,9 +33,10 @@ long sum_of_elements(const penstock::Client& client, long count, penstock::Order
   return sum;
 }
 
-double rate_of(const std::string& kind, long count) {
-  const auto client = penstock::Client::local({.workers = 2, .dashboard = false});
-  client.wait_for_workers(2);
+double rate_of(const std::string& kind, long count, const std::string& address) {
+  const auto client = address.empty() ? penstock::Client::local({.workers = 2, .dashboard = false})
+                                      : penstock::Client::connect(address);
+  client.wait_for_workers(address.empty() ? 2 : 1);
   const auto order = kind == "unordered" ? penstock::Order::kCompletion : penstock::Order::kArrival;
   const auto begin = std::chrono::steady_clock::now();
   const long sum = kind == "futures" ? sum_of_futures(client, count) : sum_of_elements(client, count, order);
@@ -47,10 +48,9 @@ double rate_of(const std::string& kind, long count) {
 
 int main(int argc, char** argv) try {
   penstock::init();
-  const long count = argc == 3 ? std::stol(argv[2]) : 0;
-  if (count < 1) throw penstock::Error("usage: trivial_bench futures|elements|unordered COUNT");
-  const auto rate = static_cast<long>(rate_of(argv[1], count));
-  std::cout << argv[1] << ": " << rate << " per second\n";
+  const long count = argc == 3 || argc == 4 ? std::stol(argv[2]) : 0;
+  if (count < 1) throw penstock::Error("usage: trivial_bench futures|elements|unordered COUNT [ADDRESS]");
+  std::cout << argv[1] << ": " << std::fixed << rate_of(argv[1], count, argc == 4 ? argv[3] : "") << " per second\n";
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';
   return 1;

@@ -85,7 +85,6 @@ int main(int argc, char** argv) try {
   penstock::init();
   if (argc != 3) throw penstock::Error("usage: graphs_bench ADDRESS near|far");
   const auto client = penstock::Client::connect(argv[1], {.shared_memory = std::string(argv[2]) == "near"});
-  client.wait_for_workers(2);
   std::size_t bytes = 0;
   double microseconds = 0;
   while (std::cin >> bytes >> microseconds) {

@@ -1,0 +1,107 @@
+"""The measurements of task_costs.sh. Usage: measure.py FOLDER WORD
+
+FOLDER has the installed versions `new` and `old`, and their programs in `new-bench` and `old-bench`. A CPU time is that of all
+processes, and includes their start and their end.
+"""
+
+import contextlib
+import os
+import pathlib
+import resource
+import statistics
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "integration"))
+from cluster_test import Cluster
+
+ROUNDS = int(os.environ.get("ROUNDS", "9"))
+WORK = pathlib.Path(sys.argv[1])
+LOCAL = ()
+WIDTH = 16  # of the stencil
+WORKERS = {"one worker with two threads": ("--threads", 2), "two workers": ("--workers", 2, "--threads", 1)}
+
+
+@contextlib.contextmanager
+def cluster_for(version, program, options):
+    """Yields the path of the program, a list with the cluster's address, and the worker. A local cluster has neither of the two."""
+    path = WORK / f"{version}-bench" / program
+    if options == LOCAL:
+        yield path, [], None
+        return
+    with Cluster(WORK) as cluster:
+        cluster.scheduler_bin = WORK / version / "bin/penstock-scheduler"
+        cluster.scheduler()
+        worker = cluster.start("worker", [WORK / version / "bin/penstock-worker", "--scheduler", cluster.address, *options, "--app", path])
+        cluster.wait_for_workers(2 if "--workers" in options else 1)
+        yield path, [cluster.address], worker
+        worker.process.terminate()
+        worker.wait()
+
+
+def output_of(*command, text=""):
+    return subprocess.run([str(part) for part in command], input=text, text=True, check=True, capture_output=True).stdout
+
+
+def cpu_of_children():
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def cpu_seconds(program, options, arguments, after_address=(), text=""):
+    def measure(version):
+        before = cpu_of_children()
+        with cluster_for(version, program, options) as (path, address, _):
+            output_of(path, *arguments, *address, *after_address, text=text)
+        return cpu_of_children() - before
+    return measure
+
+
+def stencil(rows):
+    """Returns the graph as graphs_bench reads it."""
+    numbers = [16, 0, rows * WIDTH, *[0] * WIDTH]
+    for first in range(0, (rows - 1) * WIDTH, WIDTH):
+        for column in range(WIDTH):
+            inputs = range(first + max(column - 1, 0), first + min(column + 2, WIDTH))
+            numbers += [len(inputs), *inputs]
+    return " ".join(map(str, numbers)) + "\n"
+
+
+def first_result(version):
+    """Returns the median of the milliseconds from the first submit() to its result, for several clients of one cluster."""
+    times = []
+    with cluster_for(version, "trivial_bench", ("--threads", 2)) as (path, address, _):
+        for _ in range(5):
+            time.sleep(0.3)  # The processes of the last client end meanwhile.
+            times.append(1000 / float(output_of(path, "futures", 1, *address).split()[1]))
+    return statistics.median(times)
+
+
+def kmeans(version):
+    """Returns the ratio to the serial loop, as the mean for the two types of points."""
+    lines = output_of(WORK / f"{version}-bench/kmeans_bench", 1, 20, "range").splitlines()
+    return statistics.mean(float(line.split()[-4]) for line in lines)
+
+
+def rows():
+    for where, options in {"a local cluster": LOCAL, **WORKERS}.items():
+        yield f"CPU seconds of 1 million empty futures, {where}", cpu_seconds("trivial_bench", options, ["futures", 1_000_000])
+        yield f"CPU seconds of 10 million empty elements, {where}", cpu_seconds("trivial_bench", options, ["elements", 10_000_000])
+    for where, options in WORKERS.items():
+        yield f"CPU seconds of a stencil of 160,000 tasks, {where}", cpu_seconds("graphs_bench", options, [], ["near"], 10 * stencil(1000))
+    yield "CPU time of k-means against its serial loop", kmeans
+    yield "milliseconds to a client's first result", first_result
+
+
+print("| medians | new | old | ratio | lowest and highest ratio |\n|---|---:|---:|---:|---|")
+for name, measure in rows():
+    if sys.argv[2] not in name:
+        continue
+    new, old = [], []
+    for turn in range(ROUNDS):
+        for version, figures in [("new", new), ("old", old)][::1 if turn % 2 else -1]:
+            figures.append(measure(version))
+    ratios = sorted(a / b for a, b in zip(new, old, strict=True))
+    print(f"| {name} | {statistics.median(new):.2f} | {statistics.median(old):.2f} | {statistics.median(ratios):.2f} | "
+          f"{ratios[0]:.2f} to {ratios[-1]:.2f} |", flush=True)
