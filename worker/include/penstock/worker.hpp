@@ -5,7 +5,7 @@
 // port, which requires a certificate of the cluster or its token.
 //
 // If a task could crash, use the program penstock-worker instead, so that the crash does not affect your program. Do so
-// too if tasks are not thread-safe: a Worker cannot start processes, so the tasks of all clients share this one.
+// too for parallel tasks that are not thread-safe: a Worker cannot start processes, so all tasks share this one.
 //
 // Errors: the constructor throws Error for invalid options and for an unusable access file. wait() returns the reason why a worker ended, for example
 // because the scheduler refused it.
@@ -43,9 +43,9 @@ struct WorkerOptions {
   std::string scheduler = "127.0.0.1:8786";
   // The name of the worker, unique in the cluster. Default: made of the host name, the process id and random letters.
   std::string name;
-  // The number of tasks that run at the same time, at most 1024. Default: 0, which means one for each CPU that this
-  // process may use.
-  Size threads = 0;
+  // The number of tasks that run at the same time, at most 1024. 0 means one for each CPU that this process may use.
+  // The tasks share this process, so with more than 1 their functions must be thread-safe. Default: 1.
+  Size threads = 1;
   // The memory limit of this process in bytes, which the scheduler gets to know. Default: 0, which means unlimited.
   Size memory_limit = 0;
   // The resources that tasks can request with TaskOptions::resources, such as "gpu=1, memory=4GiB", or "gpu=[0,1]" for named units. With a
