@@ -28,7 +28,8 @@ class KnownCall {
   // It has no effect outside of the memory, and depends neither on the working directory nor on the time zone or the locale.
   bool is_pure() const {
     if (has({"8penstock"})) return !has({"6Client", "9this_task", "4Cell", "log"});
-    return manages_memory() || is({"strlen", "strcmp", "bcmp", "abort", "__dynamic_cast", "__tls_get_addr"}) ||
+    return manages_memory() || reads_clock() ||
+           is({"strlen", "strcmp", "bcmp", "abort", "__dynamic_cast", "__tls_get_addr"}) ||
            begins({"mem", "__cxa_", "_Unwind", "__stack_chk", "__asan", "__ubsan", "__tsan", "pthread_mutex", "_ZNSa",
                    "_ZNSt7__cxx1112basic_string", "_ZNKSt7__cxx1112basic_string", "_ZSt9terminate", "__aarch64_"}) ||
            has({"__throw_", "_Rb_tree", "_Prime_rehash", "_Hash_bytes", "_error", "exception", "4absl",
@@ -40,8 +41,8 @@ class KnownCall {
   }
   // time() is missing, because processes that start together get the same value.
   bool gives_entropy() const {
-    return has({"random_device", "_clock3now"}) || is({"clock_gettime", "gettimeofday", "getpid", "gettid",
-                                                       "pthread_self", "getrandom", "getentropy", "rand", "random"});
+    return reads_clock() || has({"random_device"}) ||
+           is({"getpid", "gettid", "pthread_self", "getrandom", "getentropy", "rand", "random"});
   }
 
   // The next functions describe its first argument.
@@ -74,6 +75,7 @@ class KnownCall {
   }
 
  private:
+  bool reads_clock() const { return has({"_clock3now"}) || is({"clock_gettime", "gettimeofday"}); }
   bool begins(std::initializer_list<std::string_view> parts) const {
     return std::ranges::any_of(parts, [this](auto part) { return name_.starts_with(part); });
   }
