@@ -30,10 +30,14 @@ Duration charge_for_memory(Duration budget, std::uint64_t bytes) {
 
 Duration budget_of(const CoreOptions& options, const Worker& worker) {
   const Duration trip = worker.round_trip;
-  return options.prefetch + (trip > options.prefetch / kNearShare && trip <= kLongestRoundTrip ? trip : Duration{0});
+  return options.prefetch + (!is_near(options, worker) && trip <= kLongestRoundTrip ? trip : Duration{0});
 }
 
 }  // namespace
+
+bool is_near(const CoreOptions& options, const Worker& worker) {
+  return worker.round_trip <= options.prefetch / kNearShare;
+}
 
 Duration charge_of(const CoreOptions& options, const Plan& plan, const Worker& worker) {
   // A charge never exceeds the budget of one thread, so a long task does not reduce the budgets of the other threads.

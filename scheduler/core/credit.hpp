@@ -16,6 +16,9 @@
 
 namespace penstock::scheduler {
 
+// Returns whether the worker's round trip is known, and much shorter than the work that it gets in advance.
+bool is_near(const CoreOptions& options, const Worker& worker);
+
 // Returns how much work a task of this plan adds to Worker::outstanding.
 Duration charge_of(const CoreOptions& options, const Plan& plan, const Worker& worker);
 // Raises the charge of a task with a near deadline, so that such tasks spend at most a quarter of their time in the queue

@@ -20,6 +20,7 @@ struct Worker;
 
 struct HeartbeatDue {};
 struct LoadSampleDue {};
+struct GrowthDue {};   // tasks wait for a process whose load was not known yet
 struct LaneWaitOver {  // no worker has run the tasks of this lane in time
   Lane* lane;
 };
@@ -41,7 +42,7 @@ struct ProgramOverdue {  // the client has not sent its program in time
 struct ProgramIdle {  // no client with this program has returned
   Program* program;
 };
-using Deadline = std::variant<HeartbeatDue, LoadSampleDue, LaneWaitOver, LaneWaitUntold, ExitReportOverdue,
+using Deadline = std::variant<HeartbeatDue, LoadSampleDue, GrowthDue, LaneWaitOver, LaneWaitUntold, ExitReportOverdue,
                               ClientOverdue, WorkerOverdue, ProgramOverdue, ProgramIdle>;
 
 class Deadlines {

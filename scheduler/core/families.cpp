@@ -32,6 +32,7 @@ void Core::State::join_family(Worker& worker, const std::string& parent) {
   Family& family = family_named(parent);
   worker.family = &family;
   if (worker.is_own_process()) {
+    worker.load = ProcessLoad(now);
     family.members.push_back(&worker);
     if (family.parent() == nullptr) family.threads = std::max(family.threads, threads_of_tenant(family, worker.tenant));
   } else {

@@ -1,6 +1,7 @@
 // The part of the scheduler's Core that decides how many processes a tenant has in a family (family.hpp). It begins with
 // one. Their number doubles whenever all of them are busy and further tasks wait. So a light load stays in few
-// processes, and the supervisor sees the size of the first ones before it starts many.
+// processes, and the supervisor sees the size of the first ones before it starts many. The first process also stays alone
+// while it copes with its tasks (process_load.hpp).
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -16,7 +17,7 @@ namespace {
 
 // The connected processes of one tenant in one family.
 struct Siblings {
-  const Worker* any = nullptr;
+  Worker* any = nullptr;
   std::uint32_t count = 0;
   std::uint32_t highest = 0;  // of their numbers
   bool are_busy = true;
@@ -25,7 +26,7 @@ struct Siblings {
 
 Siblings siblings_in(const Family& family, const std::string& key) {
   Siblings siblings;
-  for (const Worker* const member : family.members) {
+  for (Worker* const member : family.members) {
     if (member->tenant != key) continue;
     siblings.highest = std::max(siblings.highest, member->number);
     if (member->pool == nullptr) continue;
@@ -72,6 +73,23 @@ void Core::State::note_crowding(const std::string& key) {
   if (!std::exchange(tenant->second.is_crowded, true)) crowded_tenants.push_back(key);
 }
 
+// Call it while tasks wait for the only process of a slot. A distant process has little load even if it needs help, because it
+// mostly waits for messages.
+bool Core::State::needs_help(Worker& process) {
+  if (process.load.is_known(now)) {
+    if (!process.load.is_light(now) || !is_near(options, process)) return true;
+    process.load = ProcessLoad(now);
+  }
+  // No further event may come, because the next task may be a long one.
+  if (!std::exchange(is_growth_due, true)) deadlines.add(now + ProcessLoad::kPeriod, GrowthDue{});
+  return false;
+}
+
+void Core::State::on_due(GrowthDue) {
+  is_growth_due = false;
+  for (const auto& [key, tenant] : tenants) note_crowding(key);
+}
+
 // A slot that cannot grow leaves Tenant::small_families, so that it costs later tasks nothing. It returns with its next
 // process, or with the next heartbeat.
 void Core::State::grow_slots() {
@@ -93,6 +111,7 @@ void Core::State::grow_slots() {
       if (siblings.count < slot.processes || !slot.failure.empty()) return true;
       const std::size_t tasks_there = siblings.are_busy ? tasks_for_further_process(siblings) : 0;
       if (tasks_there == 0) return false;
+      if (slot.processes == 1 && !needs_help(*siblings.any)) return false;
       if (!std::exchange(knows_coming, true)) coming = coming_processes(families, key, now - options.heartbeat);
       const std::size_t wanted = (tasks_there - 1) / tenant.threads_of_process(*parent) + 1;
       if (wanted <= coming) return false;

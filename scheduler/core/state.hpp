@@ -249,6 +249,8 @@ struct Core::State {
   // ---- growth.cpp
   void note_crowding(const std::string& key);  // a task of this tenant waits for a thread
   void grow_slots();
+  bool needs_help(Worker& process);
+  void on_due(GrowthDue);
   void adopt_processes(Family& family, const Worker& parent);
   void review_growth();
 
@@ -477,6 +479,7 @@ struct Core::State {
   std::map<std::string, Tenant> tenants;                     // by key
   std::map<std::string, Family> families;                    // by the name of the parent
   std::vector<std::string> crowded_tenants;                  // they may need further processes after this event
+  bool is_growth_due = false;                                // `deadlines` has a GrowthDue
   std::vector<Family*> changed_families;                     // one of their members may have got room
   Demand demand;
   Deadlines deadlines;

@@ -16,6 +16,7 @@
 #include "scheduler/core/health.hpp"
 #include "scheduler/core/lane.hpp"
 #include "scheduler/core/plan_table.hpp"
+#include "scheduler/core/process_load.hpp"
 #include "scheduler/core/resources.hpp"
 #include "scheduler/core/task.hpp"
 #include "scheduler/core/types.hpp"
@@ -100,6 +101,7 @@ struct Worker {
   bool lingers = false;              // its tenant is gone, but its tasks still have their grace period
   bool is_inherited = false;         // an earlier scheduler has ordered it
   std::uint32_t repeated_calls = 0;  // that it was sent
+  ProcessLoad load;                  // since it has joined, or since the last verdict
   std::size_t counted_threads = 0;   // its part of Family::busy_threads
 
   bool lists_abandoned = false;  // as in WorkerJoined

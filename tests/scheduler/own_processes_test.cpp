@@ -64,6 +64,42 @@ TEST_F(OwnProcessesTest, GrowOnlyWhileTasksWaitUntilTheyUseAllThreads) {
   EXPECT_THAT(taken(), Contains("processes w1 w1+aaaaaaaa-1:2 w1+aaaaaaaa-2:2? w1+aaaaaaaa-3:1?"));
 }
 
+// Tasks always wait for the first process.
+class FirstProcessTest : public OwnProcessesTest {
+ protected:
+  FirstProcessTest() {
+    have_tenant_and_parent(1);
+    for (std::uint64_t id = 1; id <= 1000; ++id) submit(1, id);
+    have_process(2, 'a', 1);
+  }
+
+  // Finishes a task with this run time after each pause. Returns whether a second process is ordered meanwhile.
+  bool grows(int tasks, Duration pause, Duration run) {
+    for (int i = 0; i < tasks; ++i) {
+      advance(pause);
+      if (is_second_ordered()) return true;
+      finish(2, task_id(finished_++), 1, absl::Cord("done"), run);
+    }
+    return is_second_ordered();
+  }
+  bool is_second_ordered() { return ::testing::Value(taken(), Contains(HasSubstr("aaaaaaaa-2"))); }
+
+ private:
+  std::size_t finished_ = 0;
+};
+
+TEST_F(FirstProcessTest, StaysAloneUntilALongTaskHoldsUpTheBriefOnes) {
+  EXPECT_FALSE(grows(900, 100us, 10us));
+  advance(60ms);
+  EXPECT_TRUE(is_second_ordered());
+}
+
+TEST_F(FirstProcessTest, GetsHelpIfBriefTasksKeepItBusy) { EXPECT_TRUE(grows(900, 100us, 80us)); }
+
+TEST_F(FirstProcessTest, GetsHelpWithLongerTasksEvenIfItHasTimeToSpare) { EXPECT_TRUE(grows(20, 4ms, 1ms)); }
+
+TEST_F(FirstProcessTest, GetsHelpIfItIsFarAway) { EXPECT_TRUE(grows(20, 10ms, 10us)); }
+
 TEST_F(OwnProcessesTest, DoNotGrowForTasksThatWaitForAResource) {
   have_client(1);
   handle(TenantDefined{ClientId{1}, key_of('a'), 1});
@@ -87,6 +123,7 @@ TEST_F(OwnProcessesTest, ThatDoNotStartAreExplainedAndWithdrawnWhenNoTaskWaits) 
   taken();
   submit(1, 2);
   have_process(2, 'a', 1);
+  advance(20ms);
   EXPECT_THAT(taken(), Contains("processes w1 w1+aaaaaaaa-1:1 w1+aaaaaaaa-2:1?"));
   advance(30s);
   EXPECT_THAT(taken(), ElementsAre(HasSubstr("threads_per_process = 0")));
