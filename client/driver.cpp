@@ -289,6 +289,7 @@ void Driver::hello(ClientLink::Outgoing& message) {
     hello.set_is_reconnecting(state_.lost);
   }
   build_.add_code_to(message.batch);
+  build_.add_met_libraries_to(hello);
   message.batch.set_clock_ns(proto_clock::number_of(Clock::now()));
   if (program_ != nullptr) *hello.mutable_program() = program_->offer();
 }
@@ -344,6 +345,7 @@ void Driver::received(ClientLink::Inbox& inbox) {
     cluster_.workers = batch.cluster().workers();
     changes_.notify();
   }
+  build_.note_met_libraries(batch);
   for (const std::string& warning : batch.warnings()) log().warn("{}", detail::printable(warning));
   for (const v1::TaskOutput& output : batch.output()) show(output);
   for (const v1::ProfileOrder& order : batch.profiles())

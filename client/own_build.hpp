@@ -45,6 +45,17 @@ class OwnBuild {
     for (const std::string& module : modules_with_tasks()) code.add_modules(module);
   }
 
+  // The scheduler decides the versions of the libraries that only tasks load. The client keeps them for the next scheduler.
+  void note_met_libraries(const v1::ClientInbox& inbox) {
+    if (inbox.met_libraries().empty()) return;
+    const detail::MutexLock lock(mutex_);
+    met_libraries_.MergeFrom(inbox.met_libraries());
+  }
+  void add_met_libraries_to(v1::ClientHello& hello) {
+    const detail::MutexLock lock(mutex_);
+    *hello.mutable_met_libraries() = met_libraries_;
+  }
+
   // Returns the build-ids of the modules of this program that contain tasks.
   static std::vector<std::string> modules_with_tasks() {
     std::vector<std::string> modules;
@@ -60,6 +71,7 @@ class OwnBuild {
   // This is the value of library_generation() when libraries_ was listed.
   std::uint64_t generation_ PENSTOCK_GUARDED_BY(mutex_) = detail::library_generation();
   std::vector<detail::Library> libraries_ PENSTOCK_GUARDED_BY(mutex_) = detail::own_libraries();
+  google::protobuf::RepeatedPtrField<v1::Version> met_libraries_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::client

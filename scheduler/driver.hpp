@@ -155,6 +155,7 @@ class Driver {
   void perform(SendClusterState& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendWait& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendWarning& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendMetLibraries& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendOutput& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendProcessOrders& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendSetUps& action) PENSTOCK_REQUIRES(mutex_);

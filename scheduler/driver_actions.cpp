@@ -193,6 +193,12 @@ void Driver::perform(SendWarning& action) {
   }
 }
 
+void Driver::perform(SendMetLibraries& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes * action.libraries.size(), [&](auto& inbox) { wire::add(inbox, action); });
+  }
+}
+
 void Driver::perform(SendOutput& action) {
   if (auto* peer = peer_of(action.client)) {
     peer->append(kItemBytes + action.lines.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });

@@ -136,6 +136,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.shows_output = hello.shows_output();
     event.is_resumable = batch.has_resume();
     event.is_reconnecting = hello.is_reconnecting();
+    event.met_libraries = versions_of(hello.met_libraries());
     events.emplace_back(std::move(event));
   } else {
     events.emplace_back(ClientHeard{client, batch.clock_ns(), batch.has_program()});
@@ -271,7 +272,8 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
     events.push_back(event_of(worker, done, std::move(*value++)));
   }
   for (const auto& waits : batch.waits()) {
-    events.emplace_back(TaskWaits{worker, TaskId{waits.task()}, waits.attempt(), waits.waits()});
+    events.emplace_back(
+        TaskWaits{worker, TaskId{waits.task()}, waits.attempt(), waits.waits(), waits.frees_resources()});
   }
   for (const auto task : batch.returned()) {
     events.emplace_back(TaskReturned{worker, TaskId{task}});

@@ -33,6 +33,7 @@ void add(ClientInbox& inbox, SendOutcome&& action);
 void add(ClientInbox& inbox, const SendClusterState& action);
 void add(ClientInbox& inbox, SendWait&& action);
 void add(ClientInbox& inbox, SendWarning&& action);
+void add(ClientInbox& inbox, const SendMetLibraries& action);
 void add(ClientInbox& inbox, SendOutput&& action);
 void add(WorkerInbox& inbox, SendPlan&& action);
 void add(WorkerInbox& inbox, const SendForgetPlan& action);

@@ -70,6 +70,14 @@ void add(ClientInbox& inbox, SendWait&& action) {
 
 void add(ClientInbox& inbox, SendWarning&& action) { inbox.batch.add_warnings(std::move(action.text)); }
 
+void add(ClientInbox& inbox, const SendMetLibraries& action) {
+  for (const auto& [name, id] : action.libraries) {
+    v1::Version& version = *inbox.batch.add_met_libraries();
+    version.set_name(name);
+    version.set_id(id);
+  }
+}
+
 void add(ClientInbox& inbox, SendOutput&& action) {
   v1::TaskOutput& output = *inbox.batch.add_output();
   output.set_worker(std::move(action.worker));

@@ -217,6 +217,7 @@ Result RunningBatch::run(const PlanFunction& one, const BatchTerms& terms, std::
     if (results.size() > proto_limits::kMaxValueBytes / 2) {
       return Failure{FailureKind::kRefused, "", "the results of the batch are too large to be sent together", ""};
     }
+    if (context.has_freed_resources) break;  // The other inputs need them too.
     if (may_end_early && (results.size() > proto_limits::kBatchBytes || coarse_time() - begin > terms.longest_run))
       break;
   }

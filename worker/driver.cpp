@@ -243,7 +243,8 @@ const Job* Driver::next(std::uint32_t thread, Result&& result, Duration run, std
   return await(thread, round.lock(), run < kBriefTask);
 }
 
-void Driver::waits(std::uint32_t thread, absl::FunctionRef<void(std::uint32_t)> start) {
+void Driver::waits(ThreadWaits event, absl::FunctionRef<void(std::uint32_t)> start) {
+  const std::uint32_t thread = event.thread;
   Round round(*this);
   if (slots_[thread].waits) return;  // the task was asked to stop and continues without a run slot
   if (!core_.may_wait()) {
@@ -257,7 +258,7 @@ void Driver::waits(std::uint32_t thread, absl::FunctionRef<void(std::uint32_t)> 
     core_.add_thread();
   }
   slots_[thread].waits = true;
-  round.handle(ThreadWaits{thread});
+  round.handle(std::move(event));
 }
 
 void Driver::wants_on(std::uint32_t thread) {

@@ -202,7 +202,7 @@ class Driver {
   // The thread's task waits for other tasks and gives its run slot to another one. If that needs one more thread, first
   // calls start(N), which must start a thread that calls first(N). N can be the number of a thread that has ended.
   // Throws Error if too many tasks wait, and passes on the exceptions of start(). Then nothing has changed.
-  void waits(std::uint32_t thread, absl::FunctionRef<void(std::uint32_t)> start);
+  void waits(ThreadWaits event, absl::FunctionRef<void(std::uint32_t)> start);
   // The thread's task has finished waiting. Blocks until it has a run slot. A task that was asked to stop continues
   // without one.
   void wants_on(std::uint32_t thread);

@@ -195,6 +195,7 @@ void Executor::Thread::run() {
     context.submitted.clear();
     context.account = static_cast<std::uint64_t>(job_->account.client);
     context.units.clear();
+    context.has_freed_resources = false;
     if (job_->resources) context.units = units_of(*job_->resources, threads_.units, threads_.visible_gpus);
     job_->output.begin(driver.output_queue(), job_->output_session, job_->account, threads_.black_box.get(), number_);
     note_begin();
@@ -222,13 +223,16 @@ void Executor::Thread::run() {
 }
 
 void Executor::Thread::begin_wait() {
+  detail::TaskContext& context = detail::task_context();
+  const bool frees_resources = context.has_returned && job_->resources != nullptr;
   proto_globals::begin_wait();
   try {
-    threads_.driver->waits(number_, [this](std::uint32_t added) { threads_.start(added); });
+    threads_.driver->waits({number_, frees_resources}, [this](std::uint32_t added) { threads_.start(added); });
   } catch (...) {
     proto_globals::end_wait();
     throw;
   }
+  context.has_freed_resources = frees_resources;
   note_end();  // if the process dies now, this task is not the cause
 }
 

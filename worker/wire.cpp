@@ -56,7 +56,9 @@ Result run(const detail::BoundPlan& plan, const TaskInput& input) {
   std::string lines = printed != nullptr && (failure || input.spare != nullptr) ? printed->finish() : std::string();
   if (context.effects) [[unlikely]] {
     const auto effects = std::exchange(context.effects, nullptr);
+    context.has_returned = true;
     std::string error = failure || detail::cluster_stayed_in_parent() ? "" : effects->finish();
+    context.has_returned = false;
     if (!error.empty()) return Failure{FailureKind::kRaised, "penstock::Error", std::move(error), ""};
   }
   if (!failure && input.spare != nullptr) return std::move(*input.spare);
@@ -263,6 +265,7 @@ void wire::encode(Outbound& from, const Identity& identity, WorkerBatch& to) {
     out.set_task(static_cast<std::uint64_t>(waits.task));
     out.set_attempt(waits.attempt);
     out.set_waits(waits.waits);
+    out.set_frees_resources(waits.frees_resources);
   }
   for (const TaskId task : from.returned) to.batch.add_returned(static_cast<std::uint64_t>(task));
   for (const PlanFigures& plan : from.figures) {

@@ -25,12 +25,8 @@ class EffectsOfTask final : public detail::TaskEffects {
   }
 
   std::string finish() override {
-    EndWait patience(
-        {},
-        "a task has returned, but still waits for the tasks that it has submitted and that return nothing. It "
-        "keeps its resources meanwhile. If these tasks need the same resource, give it only to them");
     try {
-      effects.wait(&patience);
+      effects.wait();
     } catch (const std::exception& error) {
       return error.what();
     }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "proto/gaps.hpp"
+#include "scheduler/core/kit.hpp"
 #include "scheduler/core/resources.hpp"
 #include "scheduler/core/types.hpp"
 
@@ -179,6 +180,12 @@ struct SendWarning {
   std::string text;
 };
 
+// Further libraries that only the client's tasks have loaded. The client names them to the next scheduler.
+struct SendMetLibraries {
+  ClientId client;
+  Versions libraries;
+};
+
 // Lines that the client's tasks have printed.
 struct SendOutput {
   ClientId client;
@@ -250,7 +257,7 @@ struct Log {
 using Action =
     std::variant<SendPlan, SendForgetPlan, SendTask, SendCancel, SendOutcome, SendFree, SendGoneClient, SendWorkers,
                  SendAnswer, SendNameAsked, SendRetire, SendProgramRequest, DropProgram, SendOrders, RefuseReport,
-                 SendLaunch, SendClusterState, SendWait, SendWarning, SendOutput, SendProcessOrders, SendSetUps,
-                 SendRepeatedCall, SendUnpin, SendHeartbeats, CloseClient, CloseWorker, Log>;
+                 SendLaunch, SendClusterState, SendWait, SendWarning, SendMetLibraries, SendOutput, SendProcessOrders,
+                 SendSetUps, SendRepeatedCall, SendUnpin, SendHeartbeats, CloseClient, CloseWorker, Log>;
 
 }  // namespace penstock::scheduler

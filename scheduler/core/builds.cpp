@@ -106,7 +106,11 @@ bool Core::State::accepts_libraries(const Task& task, Worker& worker) {
     worker.rejected_by[account] = other_libraries_text({.libraries = unlisted}, {.libraries = {*met}});
     return false;
   }
-  if (client->met_libraries.size() < kMostMetLibraries) client->met_libraries.merge(unlisted);
+  std::erase_if(unlisted, [&](const Version& each) { return client->met_libraries.contains(each); });
+  if (!unlisted.empty() && client->met_libraries.size() < kMostMetLibraries) {
+    emit(SendMetLibraries{account, unlisted});
+    client->met_libraries.merge(unlisted);
+  }
   worker.accepted_by = account;
   return true;
 }

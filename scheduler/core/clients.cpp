@@ -33,6 +33,7 @@ void Core::State::on(ClientJoined& event) {
   client->rights = std::move(event.rights);
   client->is_of_tasks = !client->rights.task_key.empty();
   client->is_resumable = event.is_resumable;
+  client->met_libraries = std::move(event.met_libraries);
   client->joined = client->heard = now;
   // This scheduler has replaced another one, so the workers of that one are about to reconnect too.
   if (event.is_reconnecting && now < started + options.silence) awaits_workers_until = started + options.silence;

@@ -89,6 +89,12 @@ void Stock::put_back(const Allocation& some) {
   for (const auto& [name, units] : some.units) add(free_units[name], units);
 }
 
+void Stock::release(AllocationPtr& held) {
+  if (held == nullptr) return;
+  put_back(*held);
+  held = nullptr;
+}
+
 bool covers(const Resources& had, const Resources& needed) {
   return std::all_of(needed.begin(), needed.end(), [&](const auto& need) {
     const auto found = had.find(need.first);

@@ -37,6 +37,8 @@ struct Stock {
   Allocation limited(const Allocation& reported) const;
   void take(const Allocation& some);
   void put_back(const Allocation& some);
+  // Puts back what a run holds, which may be null, and sets it to null.
+  void release(AllocationPtr& held);
 
   Resources all;
   Units all_units;

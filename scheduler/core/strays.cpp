@@ -113,6 +113,7 @@ bool Core::State::stray_waits(Worker& worker, const TaskWaits& event) {
   if (stray == worker.strays.end()) return false;
   stray->second.assigned.waits = event.waits;
   stray->second.assigned.wait_began = now;
+  if (event.frees_resources) worker.stock->release(stray->second.assigned.resources);
   refresh_credit(worker);
   needs_dispatch = true;
   return true;
@@ -164,7 +165,7 @@ void Core::State::cancel_needless_strays(Worker& worker) {
 
 // Forgets a stray run, gives its resources and its thread back to the worker, and returns the next run.
 Core::State::Stray Core::State::drop_stray(Worker& worker, Stray stray) {
-  if (const AllocationPtr& resources = stray->second.assigned.resources) worker.stock->put_back(*resources);
+  worker.stock->release(stray->second.assigned.resources);
   const auto next = worker.strays.erase(stray);
   worker.task_ended = now;
   refresh_credit(worker);

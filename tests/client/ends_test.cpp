@@ -5,6 +5,7 @@
 
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
+#include <atomic>
 #include <csignal>
 #include <cstdlib>
 #include <future>
@@ -75,6 +76,37 @@ TEST_F(ProgramEnd, WaitsForTasksThatReturnNothingAndForTheirInputs) {
 TEST_F(ProgramEnd, WaitsForTheTasksOfTasks) {
   const auto delegate = [] { Client::current().submit(say, 4); };
   EXPECT_EXIT(returns_from_main([&] { processes().submit(delegate); }), ExitedWithCode(0), "said 4");
+}
+
+TEST(TaskEnd, GivesItsResourcesToItsOwnTasksThatReturnNothing) {
+  static std::atomic<int> users = 0;
+  static std::atomic<int> calls = 0;
+  const auto use_gpu = [] {
+    EXPECT_EQ(++users, 1);
+    ++calls;
+    --users;
+  };
+  const auto delegate = [use_gpu](int x) {
+    Client::current().with({.resources = "gpu=1"}).submit(use_gpu);
+    use_gpu();
+    return x;
+  };
+  const Client client = Client::local(
+      {.mode = Client::Workers::kThreads, .workers = 1, .threads = 2, .resources = "gpu=1", .dashboard = false});
+  std::vector<int> numbers(20);
+  std::iota(numbers.begin(), numbers.end(), 0);
+  for (const int batch : {0, 5}) {
+    calls = 0;
+    const TaskOptions options{.batch = batch, .resources = "gpu=1"};
+    EXPECT_EQ(client.gather(client.with(options).map(delegate, numbers)), numbers);
+    std::vector<int> results;
+    const Stream<int> source;
+    source.scatter(client).with(options).map(delegate).gather().sink([&](int x) { results.push_back(x); });
+    for (const int x : numbers) source.emit(x);
+    source.drain();
+    EXPECT_EQ(results, numbers);
+    EXPECT_EQ(calls, 80);
+  }
 }
 
 TEST_F(ProgramEnd, WaitsForPlainCallbacks) {

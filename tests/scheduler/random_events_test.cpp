@@ -249,7 +249,7 @@ class Chaos {
   void wait() {
     const std::uint64_t worker = pick(workers_);
     for (const auto& [task, attempt] : std::map(runs_[worker])) {
-      if (any(3) == 0) handle(TaskWaits{WorkerId{worker}, task, any(20) == 0 ? 0 : attempt, any(3) > 0});
+      if (any(3) == 0) handle(TaskWaits{WorkerId{worker}, task, any(20) == 0 ? 0 : attempt, any(3) > 0, any(4) == 0});
     }
   }
 
@@ -311,6 +311,7 @@ class Chaos {
   }
   void watch(const SendCancel&) {}
   void watch(const SendWarning&) {}
+  void watch(const SendMetLibraries&) {}
   void watch(const SendOutput&) {}
   void watch(const SendFree&) {}
   void watch(const SendAnswer&) {}

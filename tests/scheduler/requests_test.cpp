@@ -87,12 +87,24 @@ TEST_F(Builds, TheFirstResultDecidesTheVersionOfALibraryThatOnlyTasksLoad) {
     handle(BuildChanged{WorkerId{id}, {"", own, own}});
   }
   finish(1, task_id(0));
-  EXPECT_THAT(taken(), ElementsAre(HasSubstr("outcome c1 1")));
+  EXPECT_THAT(taken(), ElementsAre("met c1 plugin.so=1", HasSubstr("outcome c1 1")));
   finish(2, task_id(1));
   EXPECT_THAT(taken(), ElementsAre("run w1 t1 a2 p1 ''"));
   worker_left(1);
   advance(12s);
   EXPECT_THAT(taken(), Contains(::testing::AllOf(HasSubstr("outcome c1 2"), HasSubstr("'w2' has plugin.so"))));
+}
+
+TEST_F(Builds, AClientBringsTheVersionsOfItsEarlierResultsToANewScheduler) {
+  worker_with(1, {});
+  handle(ClientJoined{.client = ClientId{1}, .name = "c1", .met_libraries = {{"plugin.so", "old"}}});
+  have_plan(1, 1);
+  submit(1, 1);
+  const Versions own{Version("plugin.so", "new")};
+  handle(BuildChanged{WorkerId{1}, {"", own, own}});
+  finish(1, task_id(0));
+  advance(12s);
+  EXPECT_THAT(taken(), Contains(::testing::AllOf(HasSubstr("outcome c1 1"), HasSubstr("'w1' has plugin.so"))));
 }
 
 TEST_F(Builds, ThatDifferInALibraryOfNamedTasksCauseAWarning) {

@@ -142,6 +142,11 @@ struct ActionText {
            " threads=" + std::to_string(a.threads);
   }
   std::string operator()(const SendWarning& a) const { return "warn c" + number(a.client) + " " + a.text; }
+  std::string operator()(const SendMetLibraries& a) const {
+    std::string text = "met c" + number(a.client);
+    for (const auto& [name, id] : a.libraries) text += " " + name + "=" + id;
+    return text;
+  }
   std::string operator()(const SendOutput& a) const {
     return "output c" + number(a.client) + " " + a.worker + " " + quote(a.lines) +
            " dropped=" + std::to_string(a.dropped);

@@ -445,7 +445,7 @@ TEST_F(WorkerDriver, MakesAThreadForATaskThatWaitsAndTellsTheScheduler) {
   arrive(tasks(1, 1));
   driver_->first(0);
   std::vector<std::uint32_t> started;
-  driver_->waits(0, [&](std::uint32_t thread) { started.push_back(thread); });
+  driver_->waits({0}, [&](std::uint32_t thread) { started.push_back(thread); });
   EXPECT_EQ(started, std::vector<std::uint32_t>{1});
   Outbound out = take();
   ASSERT_EQ(out.waits.size(), 1u);
@@ -460,9 +460,9 @@ TEST_F(WorkerDriver, MakesAThreadForATaskThatWaitsAndTellsTheScheduler) {
 TEST_F(WorkerDriver, ATaskForWhichThereIsNoThreadDoesNotWait) {
   arrive(tasks(1, 1));
   driver_->first(0);
-  EXPECT_THROW(driver_->waits(0, [](std::uint32_t) { throw std::bad_alloc(); }), std::bad_alloc);
+  EXPECT_THROW(driver_->waits({0}, [](std::uint32_t) { throw std::bad_alloc(); }), std::bad_alloc);
   EXPECT_EQ(driver_->snapshot().waiting, 0u);
-  driver_->waits(0, [](std::uint32_t) {});
+  driver_->waits({0}, [](std::uint32_t) {});
   EXPECT_EQ(driver_->snapshot().waiting, 1u);
 }
 

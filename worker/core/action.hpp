@@ -60,6 +60,7 @@ struct SendWaits {
   TaskId task;
   std::uint32_t attempt;
   bool waits;
+  bool frees_resources = false;  // as in ThreadWaits
 };
 
 // Gives the task back to the scheduler without running it.

@@ -196,7 +196,8 @@ void Core::on(ThreadWaits&& event, Actions& out) {
   running.waits = true;
   ++waiting_;
   free_run_slots_.push_back(running.run_slot);
-  if (is_awaited(running)) out.emplace_back(SendWaits{running.task, running.attempt, true});
+  if (event.frees_resources) running.resources = nullptr;
+  if (is_awaited(running)) out.emplace_back(SendWaits{running.task, running.attempt, true, event.frees_resources});
   use_run_slot(out);
   leave_if_done(out);
 }

@@ -93,6 +93,7 @@ struct ThreadFinished {
 // The task on this thread waits for other tasks, so its run slot is free for another one.
 struct ThreadWaits {
   std::uint32_t thread;
+  bool frees_resources = false;  // Its function has returned, and the tasks that it waits for may need them.
 };
 
 // The task on this thread has finished waiting and needs a run slot.

@@ -93,7 +93,7 @@ std::vector<scheduler::Event> events_of(scheduler::WorkerId worker, FromWorker&&
   }
   for (const auto& waits : batch.waits) {
     events.emplace_back(scheduler::TaskWaits{worker, scheduler::TaskId(static_cast<std::uint64_t>(waits.task)),
-                                             waits.attempt, waits.waits});
+                                             waits.attempt, waits.waits, waits.frees_resources});
   }
   for (const auto task : batch.returned) {
     events.emplace_back(scheduler::TaskReturned{worker, scheduler::TaskId(static_cast<std::uint64_t>(task))});

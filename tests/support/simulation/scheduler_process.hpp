@@ -103,6 +103,7 @@ class SchedulerProcess final : public Listener {
   void perform(scheduler::SendAnswer&) {}
   void perform(scheduler::SendWait&) {}
   void perform(scheduler::SendWarning&) {}
+  void perform(scheduler::SendMetLibraries&) {}
   void perform(scheduler::SendOutput&) {}
   void perform(scheduler::SendNameAsked&) {}
   void perform(scheduler::SendWorkers&) {}

@@ -50,6 +50,8 @@ struct TaskContext {
   CallEvidence evidence = {};
   bool runs_set_ups = false;                       // whether the thread calls the functions of Client::set_up()
   std::shared_ptr<TaskEffects> effects = nullptr;  // null for most tasks
+  bool has_returned = false;                       // the function has, and the task only waits for its effects
+  bool has_freed_resources = false;                // in such a wait
 };
 
 // The context of the calling thread. The worker sets it before each task.
