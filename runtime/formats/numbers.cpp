@@ -237,6 +237,15 @@ bool is_ambiguous_number(std::string_view text) {
   return (mark == '.' || mark == ',') && text.find(mark) == text.size() - 4 && is_grouped(text, mark);
 }
 
+bool has_hidden_digits(std::string_view text) {
+  constexpr int kShortestRounded = 12;
+  int exponent = 0;
+  if (!take_exponent(text, exponent) || exponent <= 0) return false;
+  const std::size_t mark = std::min(text.find_last_of(".,"), text.size());
+  return exponent > std::ranges::count_if(text.substr(mark), is_digit) &&
+         exponent + std::ranges::count_if(text.substr(0, mark), is_digit) >= kShortestRounded;
+}
+
 Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
                     DialectEvidence& evidence) {
   const char decimal = spelling.decimal;

@@ -28,6 +28,10 @@ constexpr char kOtherZone[] =
     "as America/New_York for EST";
 constexpr char kOtherUnit[] =
     "gives a year after 9999 or before 1. Set the option time_unit to its unit, such as 1ms or 1us";
+constexpr char kLargerUnit[] =
+    "is in January 1970, so it probably has a larger unit. Set the option time_unit to that, such as 1s, or 24h for "
+    "days. "
+    "If it does not count from 1970, make the member an integer";
 constexpr char kNumberAsTime[] =
     "is a number, not a date. If it counts from 1970, set the option time_unit, such as 1s or 1ms. A spreadsheet's day "
     "number must be saved as a date";
@@ -321,8 +325,9 @@ std::optional<WideInteger> since_1970(std::string_view text, Duration unit) {
   return is_negative ? -time : time;
 }
 
-// Stores a time that was written as a number, and checks whether the option time_unit is plausible. It warns of a time
-// in January 1970 that would be in our years with a larger unit, as when seconds are read as milliseconds.
+// Stores a time that was written as a number, and checks whether the option time_unit is plausible. It refuses a time
+// in January 1970 that would be in our years with a larger unit, as when seconds are read as milliseconds. Only a member
+// without a time of day counts days among these units, because small numbers are usual as times since a start.
 Refusal store_count(WideInteger time, const Shape& shape, void* to, const Spelling& spelling) {
   constexpr WideInteger kYear1 = WideInteger{-62'135'596'800} * kSecond;
   constexpr WideInteger kYear10000 = WideInteger{253'402'300'800} * kSecond;
@@ -332,7 +337,11 @@ Refusal store_count(WideInteger time, const Shape& shape, void* to, const Spelli
   // Tries the units that are 1000, a million and a billion times larger, up to one second.
   for (std::int64_t factor = 1000; time < kYear2039 / 1000 && factor <= kSecond; factor *= 1000) {
     if (spelling.time_unit.count() <= kSecond / factor && time >= kYear2001 / factor && time < kYear2039 / factor)
-      spelling.warn("a time is in January 1970. If that is wrong, set the option time_unit to a larger unit");
+      return kLargerUnit;
+  }
+  if (has_only_days(shape) && time < WideInteger{31} * kDay) {
+    const WideInteger as_days = time / spelling.time_unit.count() * kDay;
+    if (as_days >= kYear2001 && as_days < kYear2039) return kLargerUnit;
   }
   return store_time(time, shape, to);
 }

@@ -14,6 +14,14 @@
 namespace penstock::detail {
 namespace {
 
+constexpr const char* kRoundedInteger =
+    "is rounded, as a spreadsheet does with long numbers, so its last digits are lost. Save the column as text. If the "
+    "digits do not matter, make the member a double";
+
+bool is_integer(const Shape& shape) {
+  return shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
+}
+
 bool is_optional(const CsvMember& member) { return member.shape().kind == Shape::Kind::kOptional; }
 
 // Says how to read a cell that looks like a mark for no value, or like a number with a unit.
@@ -189,6 +197,7 @@ bool CsvColumns::is_nothing(const Bound& bound, const CsvCell& cell, std::string
 Refusal CsvColumns::read_member(Bound& bound, const CsvCell& cell, char* to) {
   const std::string_view text = text_of(cell, dialect_, settings_->options.guard_formulas, scratch_);
   const bool is_empty = is_nothing(bound, cell, text);
+  if (!is_empty && is_integer(*bound.shape) && has_hidden_digits(text)) return kRoundedInteger;
   if (bound.optional == nullptr)
     return read_cell(is_empty ? "" : text, *bound.shape, to, *bound.spelling, bound.evidence);
   bound.optional->clear(to);
@@ -235,9 +244,6 @@ void CsvColumns::end_search(std::size_t column) {
     // If no single date has shown its order, all dates together may show where the year is.
     const bool has_order = (bound.evidence.shown & (DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst)) != 0;
     bound.evidence.shown |= DialectEvidence::kSearched | (has_order ? 0 : bound.years.shown());
-    if ((bound.evidence.shown & DialectEvidence::kYearMayLead) != 0)
-      bound.spelling->warn("the dates in column " + quoted_start(names_[column]) +
-                           " may begin with the year. Set the option date_order");
   }
   reconsider();
 }

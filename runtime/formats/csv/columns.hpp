@@ -89,7 +89,6 @@ class CsvColumns {
   // Collects the evidence of a row that lies ahead, without reading it into a record.
   void learn_from(const CsvRow& row);
   // Call it when learn_from() has seen the rows ahead. If this column still lacks evidence, it then follows the others.
-  // Logs a warning if its dates may begin with the year.
   void end_search(std::size_t column);
   // Begins the rows after a repeated header, which may come from a file with another spelling.
   void begin_part();

@@ -70,8 +70,8 @@ unsigned assumed_evidence(unsigned shown, bool is_integer, const FileEvidence& f
     assumed |= is_integer ? assumed_for_integers(shown, file) : assumed_for_reals(file);
   // Then come the dates. If they may begin with the year, the order of other columns does not apply.
   if ((shown & kOrders) != 0) return assumed | one_of(kOrders, shown);
-  if (!is_searched) return assumed | DialectEvidence::kYearMayLead;
-  return assumed | ((shown & DialectEvidence::kYearMayLead) == 0 ? one_of(kOrders, file.shown) : 0);
+  if (!is_searched || (shown & DialectEvidence::kYearMayLead) != 0) return assumed | DialectEvidence::kYearMayLead;
+  return assumed | one_of(kOrders, file.shown);
 }
 
 unsigned evidence_for_next_part(unsigned shown) {

@@ -275,12 +275,8 @@ bool CsvParser::read_with_look_ahead(void* record, std::optional<CsvColumns::Mis
       columns_->end_search(mistake->index);
       continue;
     }
-    // Second remedy: 1.234 is a fraction. Not with semicolons, which programs with decimal commas write.
-    if (!mistake->may_be_fraction || dialect_.separator == ';' || !columns_->expect_points()) break;
-    if (dialect_.separator != ',') {  // such programs sometimes write tabs too
-      warn("numbers such as 1.234 in column " + quoted_start(mistake->column) +
-           " are read as fractions. Set the option decimal to confirm or change that");
-    }
+    // Second remedy: 1.234 is a fraction if commas separate the cells. Programs with decimal commas write other separators.
+    if (!mistake->may_be_fraction || dialect_.separator != ',' || !columns_->expect_points()) break;
   }
   return true;
 }

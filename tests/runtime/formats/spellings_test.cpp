@@ -48,6 +48,16 @@ TEST_F(Spellings, OfNumbers) {
   EXPECT_EQ(whole({"1.5"}), "is not a whole number");
 }
 
+TEST_F(Spellings, OfLongIntegersMustHaveAllDigits) {
+  for (const char* text : {"4.00638E+12", "4,00638E+12", "-1.23457e11", "4E+12"}) {
+    EXPECT_THAT(whole({text}), HasSubstr("is rounded")) << text;
+    EXPECT_THAT(first_of<std::optional<std::uint64_t>>({text}), HasSubstr("is rounded")) << text;
+  }
+  EXPECT_EQ(whole({"4.006381333931E+12"}), "4006381333931");
+  EXPECT_EQ(whole({"1.5E+10"}), "15000000000");
+  EXPECT_EQ(real({"4.00638E+12"}), "4006380000000");
+}
+
 TEST_F(Spellings, OfAmbiguousNumbersAreDecidedByTheFileOrAnOption) {
   const auto ambiguous =
       HasSubstr("is ambiguous, because it may be a fraction or have a thousands separator. Set the option decimal");
@@ -58,10 +68,12 @@ TEST_F(Spellings, OfAmbiguousNumbersAreDecidedByTheFileOrAnOption) {
   EXPECT_THAT(whole({"1.000"}), ambiguous);
   EXPECT_THAT(whole({"1,000", "1,2"}), ambiguous);
   EXPECT_EQ(real({"1.234"}), "1.234");
-  EXPECT_EQ(logged.find("are read as fractions"), std::string::npos);
-  EXPECT_EQ(first_of<double>({"1.234"}, {}, '\t'), "1.234");
-  EXPECT_THAT(logged,
-              HasSubstr("numbers such as 1.234 in column 'value' are read as fractions. Set the option decimal"));
+  for (const char separator : {'\t', '|'}) {
+    EXPECT_THAT(first_of<double>({"1.250", "980"}, {}, separator), ambiguous);
+    EXPECT_EQ(first_of<double>({"1.250", "0.5"}, {}, separator), "1.25");
+    EXPECT_EQ(first_of<double>({"1.250"}, {.decimal = '.'}, separator), "1.25");
+    EXPECT_EQ(first_of<double>({"1.250"}, {.decimal = ','}, separator), "1250");
+  }
   EXPECT_EQ(real({"1,234", "0.5"}), "1234");
   EXPECT_EQ(real({"1,234", "0,5"}), "1.234");
   EXPECT_EQ(real({"1.234", "0,5"}), "1234");
@@ -191,6 +203,8 @@ TEST_F(Spellings, WithAShortYearNeedASignOfItsPlace) {
                                                {"17/12/01", "18/01/01", "19/01/01"},
                                                {"26/01/01", "25/12/01", "25/11/01"},
                                                {"26-03-04"},
+                                               {"26.03.01", "26.03.02"},
+                                               {"31.12.23", "31.12.24"},
                                                {"99/06/09"}}) {
     EXPECT_THAT(day(cells), HasSubstr("is ambiguous, because the year may come first. Set the option date_order"))
         << cells[0];
@@ -201,8 +215,8 @@ TEST_F(Spellings, WithAShortYearNeedASignOfItsPlace) {
   logged.clear();
   EXPECT_EQ(day({"01.11.25", "01.12.25", "01.01.26"}), "2025-11-01");
   EXPECT_EQ(logged, "");
-  EXPECT_EQ(day({"31.12.23", "31.12.24"}), "2023-12-31");
-  EXPECT_THAT(logged, HasSubstr("the dates in column 'value' may begin with the year. Set the option date_order"));
+  EXPECT_EQ(day({"31.12.23", "31.12.24"}, {.date_order = DateOrder::kDayFirst}), "2023-12-31");
+  EXPECT_EQ(day({"26.03.01", "26.03.02"}, {.date_order = DateOrder::kYearFirst}), "2026-03-01");
   EXPECT_EQ(day({"03/06/09", "17/06/85"}), "2009-06-03");
   EXPECT_EQ(day({"06/03/09", "06/17/09"}), "2009-06-03");
   EXPECT_EQ(day({"17.06.09", "17.06.85", "17.06.20"}), "2009-06-17");
@@ -243,8 +257,16 @@ TEST_F(Spellings, OfTimesInAnotherUnitAreNoticed) {
   EXPECT_THAT(time({"1772619630000"}, {.time_unit = 1s}), HasSubstr("Set the option time_unit to its unit"));
   EXPECT_EQ(time({"5000"}, {.time_unit = 1ms}), "1970-01-01T00:00:05Z");
   EXPECT_EQ(logged, "");
-  EXPECT_EQ(time({"1772619630"}, {.time_unit = 1ms}), "1970-01-21T12:23:39.630Z");
-  EXPECT_THAT(logged, HasSubstr("set the option time_unit to a larger unit"));
+  const auto larger = HasSubstr("is in January 1970, so it probably has a larger unit");
+  EXPECT_THAT(time({"1772619630"}, {.time_unit = 1ms}), larger);
+  EXPECT_EQ(time({"20536"}, {.time_unit = 1ms}), "1970-01-01T00:00:20.536Z");
+  using Day = OneColumn<std::chrono::sys_days>;
+  const auto day_in = [](const std::string& number, Duration unit) {
+    return to_json(parse_json_with<Day>("{\"value\":" + number + "}", {.time_unit = unit}).value);
+  };
+  EXPECT_THAT([&] { day_in("20536", 1ms); }, ::testing::ThrowsMessage<Error>(larger));
+  EXPECT_EQ(day_in("20536", 24h), "\"2026-03-24\"");
+  EXPECT_EQ(day_in("0", 1ms), "\"1970-01-01\"");
 }
 
 TEST_F(Spellings, OfATimeThatAReadHasCutCauseNoWarning) {

@@ -14,7 +14,8 @@
 // - Up to 100 lines above the header, and empty rows. It removes spaces around unquoted cells.
 // - Further headers in any order, as in files that were joined. If such a row could be a record, as with only strings, the
 //   source logs a warning, or stops if the order differs. The option further_headers decides that.
-// - Numbers such as 1234.5, 1234,5, 1,234.5, 1.234,5, 1 234,5, 1.2E+03, (7) and 7-. An integer may be written 12.0.
+// - Numbers such as 1234.5, 1234,5, 1,234.5, 1.234,5, 1 234,5, 1.2E+03, (7) and 7-. An integer may be written 12.0, but
+//   it fails if it has twelve or more digits and an exponent hides some of them, as in 4.00638E+12.
 // - Amounts such as $1,234.50 or 3,50 €, if the column has only one currency sign.
 // - true, yes, y, t, on and 1, and their opposites. For dates, see times.hpp.
 // - An empty cell is an empty optional. So are NA, N/A, #N/A, \N, null, None and the like, except for strings.
@@ -24,7 +25,6 @@
 //
 // - A column takes the order of dates and the decimal mark from the other columns.
 // - For a float or double, 48.137 never becomes 48137 because of other columns. It is a fraction if commas separate the cells.
-//   With tabs, | or only one column, it is a fraction too, and the source logs a warning.
 // - For an integer, 12,426 has thousands unless semicolons separate the cells. If they do, 12.426 has thousands.
 //
 // A row also fails if it looks like a comment, or if its quotes seem to be a part of the text and would merge rows. Set the

@@ -5,7 +5,8 @@
 // - 2026-03-04, 2026/03/04, 2026.03.04 and 20260304.
 // - 4 Mar 2026, 04-Mar-26, 04/Mar/2026 and March 4, 2026, with English names and an optional day of the week. A year with
 //   two digits is between 1969 and 2068.
-// - 04.03.2026 and 04.03.26, which have the day first. from_csv() logs a warning if a column seems to begin with the year.
+// - 04.03.2026 and 04.03.26, which have the day first. If the dates of a CSV column seem to begin with the year, they need
+//   options.date_order.
 // - 25/11/2026 and 11/25/2026, also with hyphens. 03/04/2026 needs options.date_order, unless other dates of a CSV file
 //   show the order.
 // - 17/06/09 needs options.date_order too, because the year may come first. In a CSV file, the year is last if the other dates
@@ -24,7 +25,8 @@
 // - options.time_unit: lets times be numbers, which count this unit since 1970, such as 1s or 1ms. Default: none.
 //
 // Errors: a record fails if its date is ambiguous, or if a change of the clocks has skipped or repeated its local time. A
-// number fails if it gives a year after 9999 or before 1. A source logs a warning if a number seems to be in a larger unit.
+// number fails if it gives a year after 9999 or before 1. It also fails if it gives January 1970, but would give a year
+// from 2001 to 2039 in a larger unit. For a member without a time of day, days are such a unit.
 #pragma once
 
 #include <cstdint>
