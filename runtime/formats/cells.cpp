@@ -112,6 +112,10 @@ bool means_nothing(std::string_view text, const Shape& shape) {
 }
 
 bool needs_guard(std::string_view text) {
+  // A telephone number has neither an operator nor a name, so it is no formula.
+  if (text.size() > 1 && text[0] == '+' && absl::ascii_isdigit(static_cast<unsigned char>(text[1])) &&
+      text.find_first_not_of("0123456789 ", 1) == std::string_view::npos)
+    return false;
   const std::size_t first = text.find_first_not_of("' ");
   return first != std::string_view::npos && std::string_view("=+-@\t\r\n").find(text[first]) != std::string_view::npos;
 }

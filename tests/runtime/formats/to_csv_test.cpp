@@ -29,6 +29,15 @@ TEST_F(ToCsv, KeepsTextAsText) {
   EXPECT_EQ(content(), "-1,=1+2,-0.5\n");
 }
 
+TEST_F(ToCsv, GuardsNoTelephoneNumberAndReadsItBack) {
+  write<Order>({{1, "+43 664 1234567", {}}, {2, "+43-664", {}}, {3, "'+43 664", {}}, {4, "+1 A1", {}}}, to_csv(path));
+  EXPECT_EQ(content(),
+            "id,item,unit_price\n1,\"+43 664 1234567\",\n2,\"'+43-664\",\n3,\"''+43 664\",\n4,\"'+1 A1\",\n");
+  csv<Order>(content() + "5,'+43 664,\n");
+  EXPECT_THAT(records, ElementsAre(HasSubstr(R"("+43 664 1234567")"), HasSubstr(R"("+43-664")"),
+                                   HasSubstr(R"("'+43 664")"), HasSubstr(R"("+1 A1")"), HasSubstr(R"("+43 664")")));
+}
+
 TEST_F(ToCsv, WritesLocalTimesWithTheirOffsetsSoThatTheyAreReadBack) {
   using namespace std::chrono_literals;
   using std::chrono::sys_days;

@@ -8,7 +8,9 @@
 // A finite job without persist() then replaces the old content only after it has read all of its input.
 //
 // A spreadsheet would run a text that begins with =, +, - or @ as a formula. So the sink writes an apostrophe before it,
-// which from_csv() removes again. Texts that look like numbers, such as 00501 or 1e5, get quotes. Spreadsheets ignore these
+// which from_csv() removes again. A telephone number such as +43 664 1234567 gets none.
+//
+// Texts that look like numbers, such as 00501 or 1e5, get quotes. Spreadsheets ignore these
 // by default, so set options.keep_text if the file is only for them.
 //
 // from_csv() reads the same values back, with two exceptions. Invalid UTF-8 becomes U+FFFD. And if all members are of
