@@ -480,8 +480,7 @@ class DistributedStream : public detail::NotOnFutures<T> {
   auto make_accumulate(const F& function, const More&... more) const;
   template <class K, class F, class State, class... Extra>
   auto make_keyed_accumulate(const K& key, const F& function, const State& start, const Extra&... extra) const {
-    constexpr KeyOptions kAll{.max_keys = std::numeric_limits<std::size_t>::max()};
-    return make_keyed_accumulate(key, function, start, kAll, extra...);
+    return make_keyed_accumulate(key, function, start, KeyOptions(), extra...);
   }
   template <class K, class F, class State, class... Extra>
   auto make_keyed_accumulate(const K& key, const F& function, const State& start, KeyOptions options,

@@ -14,8 +14,7 @@
 // - f: combines the state of the key with the element, as in accumulate.hpp.
 // - start: the first state of each key.
 // - options.max_keys: the number of keys to remember. If there is one more, the least recently used key is evicted. If
-//   that key occurs again, it begins with `start`. At least 1. Default: unlimited if there are no options, else 65,536.
-//   The first eviction logs a warning.
+//   that key occurs again, it begins with `start`. At least 1. Default: unlimited. The first eviction logs a warning.
 // - returns_state, with_state, args...: as in accumulate.hpp. The second part of the pair is then the value that
 //   accumulate() would emit.
 //
@@ -190,8 +189,8 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
 template <class T>
 template <class K, class F, class State, class... Extra>
 auto Stream<T>::make_keyed_accumulate(K key, F function, State start, Extra... extra) const {
-  constexpr KeyOptions kAll{.max_keys = std::numeric_limits<std::size_t>::max()};
-  return make_keyed_accumulate(std::move(key), std::move(function), std::move(start), kAll, std::move(extra)...);
+  return make_keyed_accumulate(std::move(key), std::move(function), std::move(start), KeyOptions(),
+                               std::move(extra)...);
 }
 
 template <class T>

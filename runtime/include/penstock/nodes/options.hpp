@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
@@ -123,8 +124,9 @@ struct WindowOptions {
 
 // The options of keyed_accumulate() and window(...).by().
 struct KeyOptions {
-  // The number of keys to remember. If there is one more, the least recently used key is evicted with its state.
-  Size max_keys = 65'536;
+  // The number of keys to remember. If there is one more, the least recently used key is evicted with its state. By
+  // default all keys are remembered.
+  Size max_keys = std::numeric_limits<std::size_t>::max();
 };
 
 }  // namespace penstock

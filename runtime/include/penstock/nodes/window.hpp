@@ -30,7 +30,7 @@
 // - options.loop: the event loop whose time counts. Default: the graph's loop or, if it has none, default_loop().
 // - key: a function of the element, or a pointer to a member. Its result needs std::hash and ==, or <.
 // - options.max_keys, of by(): the number of keys that have a window. If there is one more, the least recently used
-//   window is evicted. At least 1. Default: 65,536. The first eviction logs a warning.
+//   window is evicted. At least 1. Default: unlimited. The first eviction logs a warning.
 //
 // Errors: throws Error if n, the interval or a limit is 0 or negative, or if q is not between 0 and 1. If a projection,
 // a key function or an aggregate throws, the node's error policy handles the exception (failure.hpp), and the element
