@@ -149,7 +149,6 @@ penstock_public_library(penstock_runtime
   nodes/block_step.cpp
   nodes/encoding_sink.cpp
   nodes/exact_sum.cpp
-  nodes/integer_sum.cpp
   nodes/joins/join.cpp
   nodes/joins/join_pause.cpp
   nodes/joins/join_wait.cpp

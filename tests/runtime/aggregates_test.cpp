@@ -192,18 +192,12 @@ TEST(Aggregates, SumOfIntegersIsExactWhereItFitsIn64Bits) {
   EXPECT_EQ(results_of(bytes, 300, [](auto w) { return w.sum(); }).back(), 76'500U);
 }
 
-TEST(Aggregates, OnlyASumOfUnsignedIntegersWrapsAroundAndItWarns) {
+TEST(Aggregates, ASumThatExceedsItsTypeFails) {
   const auto sum = [](auto w) { return w.sum(); };
   EXPECT_THROW(results_of(std::vector<std::int64_t>{INT64_MAX, 1}, 2, sum), Error);
   EXPECT_THROW(results_of(std::vector<std::int64_t>{INT64_MIN, -1}, 2, sum), Error);
-  const LoggedProblems log;
-  // Each thread warns only once.
-  std::thread([&] {
-    EXPECT_EQ(results_of(std::vector<std::uint64_t>{UINT64_MAX - 3, 3}, 2, sum).back(), UINT64_MAX);
-    EXPECT_EQ(log.text, "");
-    EXPECT_EQ(results_of(std::vector<std::uint64_t>{UINT64_MAX, 3}, 2, sum).back(), 2U);
-  }).join();
-  EXPECT_THAT(log.text, ::testing::HasSubstr("has exceeded 64 bits, and wraps around"));
+  EXPECT_EQ(results_of(std::vector<std::uint64_t>{UINT64_MAX - 3, 3}, 2, sum).back(), UINT64_MAX);
+  EXPECT_THROW(results_of(std::vector<std::uint64_t>{UINT64_MAX, 3}, 2, sum), Error);
   EXPECT_THROW(results_of(std::vector{std::chrono::seconds::max(), 1s}, 2, sum), Error);
 }
 

@@ -26,8 +26,7 @@
 //
 // A sum of integers or durations is exact, also if a partial sum exceeds its type. If the sum itself does, its result
 // fails with an Error. In window(n) and window(time), the newest element then fails, and does not enter the window.
-// The window then does not move, so later elements may fail too. Only a sum of unsigned integers wraps around instead,
-// as in C++, and the log has a warning.
+// The window then does not move, so later elements may fail too.
 //
 // A projection may return a std::optional. sum(), mean(), min(), max(), variance(), standard_deviation() and quantile() then skip
 // the empty values, as in SQL, and give an optional, which is empty if there was no value. So does your own aggregate, unless its
@@ -180,7 +179,7 @@ struct Count {
 };
 
 // The sum. Signed integers give a std::int64_t, unsigned ones a std::uint64_t, and durations their own type. If the sum
-// does not fit, an unsigned one wraps around with a warning, and the others give an Error. Floating-point numbers
+// does not fit, it gives an Error. Floating-point numbers
 // are summed exactly, and the result is the nearest double. Other types need a + b, and keep their type.
 struct Sum {
   template <class V>

@@ -10,7 +10,6 @@
 #include <type_traits>
 
 #include "penstock/detail/codec/coder.hpp"
-#include "penstock/detail/export.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
@@ -18,9 +17,6 @@ namespace penstock::detail {
 // An encoded IntegerSum is usually one number. If that is this mark, two further numbers follow: see
 // runtime/persist/state-file.md.
 inline constexpr std::int64_t kLongSumMark = -0x7A50'656E'73C9'3B1D;
-
-// Logs that a sum of unsigned integers has wrapped around, at most once on each thread.
-PENSTOCK_EXPORT void warn_of_wrapped_sum();
 
 // Whether V is a duration that counts in integers of up to 64 bits.
 template <class V>
@@ -54,19 +50,14 @@ class IntegerSum {
     return a;
   }
 
-  // Throws Error if the sum does not fit into V. Programs add up hashes as unsigned integers, so such a sum wraps around
-  // with a warning instead.
+  // Throws Error if the sum does not fit into V.
   V value() const {
     if (fits()) return V(static_cast<Count>(low_));
-    if constexpr (std::is_unsigned_v<V>) {
-      warn_of_wrapped_sum();
-      return low_;
-    }
     throw Error(kIsWholeDuration<V>
                     ? "sum(): the sum does not fit into the type of the durations. Add up durations with "
                       "a larger unit, or std::chrono::duration<double>"
                     : "sum(): the sum does not fit into an integer of 64 bits. Add up double or long "
-                      "double values instead");
+                      "double values instead. For a checksum, write an aggregate whose combine() adds");
   }
 
   void encode(std::string& out) const {
