@@ -42,11 +42,7 @@ int spawn_command(const ChildCommand& command, int output, pid_t& child) {
 
 }  // namespace
 
-std::string ChildCommand::text() const {
-  std::string all = "'";
-  for (const auto& argument : arguments) all += (all.size() > 1 ? " " : "") + argument;
-  return all + "'";
-}
+std::string ChildCommand::text() const { return "'" + arguments.front() + "'"; }
 
 // Delegates to the default constructor, so that the destructor cleans up if this one throws.
 ChildProcess::ChildProcess(const ChildCommand& command) : ChildProcess() {

@@ -26,7 +26,7 @@ struct ChildCommand {
   int input = -1;              // becomes its standard input; -1: /dev/null
   int output = STDOUT_FILENO;  // its descriptor that take_output() reads
 
-  // For messages, such as "'journalctl --follow'".
+  // Returns the program in quotes, for messages. The arguments may contain passwords.
   std::string text() const;
 };
 

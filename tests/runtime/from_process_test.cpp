@@ -150,8 +150,7 @@ TEST_F(FromProcess, AChildHasNoInputNoOtherFilesAndTheUsualSignals) {
 TEST_F(FromProcess, AnotherStatusIsAnErrorAndTheNextStartRunsItAgain) {
   const auto source = shell("echo one; exit 3");
   finish(source);
-  EXPECT_THAT(wait_for_errors(1),
-              ElementsAre(HasSubstr("from_process(): '/bin/sh -c echo one; exit 3' exited with status 3")));
+  EXPECT_THAT(wait_for_errors(1), ElementsAre(HasSubstr("from_process(): '/bin/sh' exited with status 3")));
   source.start();
   finish(source);
   EXPECT_THAT(seen, ElementsAre("one", "one"));
@@ -168,7 +167,7 @@ TEST_F(FromProcess, ACommandThatCannotBeStartedIsAnErrorWithTheReason) {
   const auto missing = run({"no-such-program-at-all", "x"});
   missing.start();
   finish(missing);
-  EXPECT_THAT(wait_for_errors(1), ElementsAre(HasSubstr("from_process(): cannot start 'no-such-program-at-all x': "
+  EXPECT_THAT(wait_for_errors(1), ElementsAre(HasSubstr("from_process(): cannot start 'no-such-program-at-all': "
                                                         "No such file or directory")));
   errors.clear();
   const auto forbidden = run({"/etc/passwd"});

@@ -19,7 +19,7 @@ using boost::system::error_code;
 
 constexpr auto kLinger = std::chrono::seconds{2};
 
-// The answer to a request that does not become an element.
+// The answer to a request that does not become an element, or whose element has failed.
 struct Refusal {
   http::status status;
   const char* text;
@@ -57,7 +57,20 @@ std::optional<Refusal> refusal_for(const error_code& error) {
   return std::nullopt;
 }
 
-HttpRequest element_of(http::request<http::string_body>&& request) {
+// With a journal, only the writing of a request can fail before its answer.
+std::optional<Refusal> refusal_for(const std::exception_ptr& failure, bool is_durable) {
+  if (!failure) return std::nullopt;
+  if (is_durable || is_outage(failure))
+    return Refusal{http::status::service_unavailable, "the request cannot be processed now; try again later"};
+  return Refusal{http::status::internal_server_error, "the request has failed"};
+}
+
+// An element may end in a dead letter, a journal or a snapshot, so it has these headers only if the program needs them.
+HttpRequest element_of(http::request<http::string_body>&& request, bool keeps_credentials) {
+  if (!keeps_credentials) {
+    for (const auto name : {http::field::authorization, http::field::proxy_authorization, http::field::cookie})
+      request.erase(name);
+  }
   HttpRequest element{std::string(request.method_string()), origin_form(request.target()), {}, {}};
   for (const auto& field : request) {
     element.headers.emplace_back(std::string(field.name_string()), std::string(field.value()));
@@ -126,13 +139,12 @@ class HttpConnection : public net::Connection {
     }
     channel_->expires_never();
     std::vector<HttpRequest> elements;
-    elements.push_back(element_of(parser.release()));
+    elements.push_back(element_of(parser.release(), options_.keep_credentials));
     co_await post_->deliver(std::move(elements), [this](detail::Flight busy, const std::exception_ptr& failure) {
       answers_ = std::move(busy);
-      unavailable_ = post_->is_durable() ? failure != nullptr : is_outage(failure);
+      failure_ = refusal_for(failure, post_->is_durable());
     });
-    const auto status = unavailable_ ? http::status::service_unavailable : http::status::ok;
-    const char* const text = unavailable_ ? "the request cannot be processed now; try again later" : "OK";
+    const auto [status, text] = failure_.value_or(Refusal{http::status::ok, "OK"});
     co_await answer(status, text, version, keep_alive && !closes_);
     answers_.reset();
     co_return keep_alive && !closes_;
@@ -196,7 +208,7 @@ class HttpConnection : public net::Connection {
   const HttpServerOptions options_;
   net::Post<HttpRequest> post_;
   std::optional<detail::Flight> answers_;  // set while a delivered request waits for its answer
-  bool unavailable_ = false;               // whether that request failed without a fault of its own
+  std::optional<Refusal> failure_;         // of that request
   std::string challenge_;                  // for a request without the token
   bool is_head_ = false;
   bool closes_ = false;

@@ -215,7 +215,7 @@ TEST(FromHttpServer, AsksTheClientToTryAgainIfTheStreamIsUnavailable) {
     client.send(request("POST", "/", "outage") + request("POST", "/", "good") + request("POST", "/", "bad"));
     EXPECT_THAT(client.answer(), AllOf(StartsWith("HTTP/1.1 503"), HasSubstr("Retry-After: 1")));
     EXPECT_THAT(client.answer(), StartsWith("HTTP/1.1 200"));
-    EXPECT_THAT(client.answer(), StartsWith("HTTP/1.1 200"));
+    EXPECT_THAT(client.answer(), StartsWith("HTTP/1.1 500"));
     server.stop();
     EXPECT_THROW(server.drain(), Unavailable);
   }

@@ -62,9 +62,18 @@ TEST_F(BearerToken, HttpChecksEachRequestOfAConnection) {
   EXPECT_EQ(server.elements->size(), 1u);
 }
 
-TEST_F(BearerToken, HttpRemovesTheHeaderOnlyIfItChecksIt) {
-  auto checking = run_http({.bearer_token = "t0k3n"});
-  auto open = run_http({});
+TEST_F(BearerToken, HttpRemovesAllLoginsByDefault) {
+  auto server = run_http({});
+  answer_to(server.port,
+            request("Basic YTpi", "cookie: a=1\r\nCookie: b=2\r\nProxy-Authorization: c\r\nContent-Length: 0\r\n\r\n"));
+  const HttpRequest element = server.elements->next();
+  ASSERT_EQ(element.headers.size(), 1U);
+  EXPECT_EQ(element.headers.front().first, "Content-Length");
+}
+
+TEST_F(BearerToken, HttpKeepsTheHeaderOnRequestUnlessItChecksIt) {
+  auto checking = run_http({.bearer_token = "t0k3n", .keep_credentials = true});
+  auto open = run_http({.keep_credentials = true});
   for (const auto port : {checking.port, open.port}) answer_to(port, request("Bearer t0k3n"));
   EXPECT_EQ(checking.elements->next().headers.front().first, "Content-Length");
   EXPECT_EQ(open.elements->next().headers.front().second, "Bearer t0k3n");

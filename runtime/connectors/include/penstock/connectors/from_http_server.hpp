@@ -7,9 +7,9 @@
 // The server listens on the port from start() to stop(). It emits one request at a time, in the order in which they
 // were complete. It answers with status 200 when the element has been delivered, so clients wait if the stream is slow.
 //
-// If a node downstream throws Unavailable, the answer is 503 with Retry-After. After other exceptions, it is 200. A node
-// that stores elements, such as buffer(), scatter() or to_kafka(), ends the wait. The client does not learn what happens
-// to its element after that.
+// If a node downstream throws Unavailable, the answer is 503 with Retry-After. After other exceptions, it is 500, unless
+// a policy skips the element or makes it a dead letter. A node that stores elements, such as buffer(), scatter() or
+// to_kafka(), ends the wait. The client does not learn what happens to its element after that.
 //
 // The body is emitted as it was sent. A compressed body is not decoded: see the request's header Content-Encoding.
 //
@@ -58,6 +58,8 @@
 // - options.tls: the certificate and key for TLS (tls.hpp). Default: plain text.
 // - options.bearer_token: the token that clients must send. Default: they need none.
 // - options.durable: answers only when the request is on the disk. Default: false.
+// - options.keep_credentials: leaves the headers Authorization, Proxy-Authorization and Cookie in the elements. Dead letters
+//   and the journal then have them too. Default: false.
 //
 // Errors: from_http_server() throws Error for invalid options. If the server cannot listen on the port, the source's
 // ErrorPolicy handles the error; by default, drain() throws it. The message has the address and the reason. The source
@@ -91,7 +93,7 @@ struct HttpRequest {
   std::string method;
   // The path and the query, unchanged: "/orders/7?fast=1". If the client sent a whole URI, scheme and host are removed.
   std::string target;
-  // The names and values of the headers, unchanged. Authorization is removed if the server has a bearer_token.
+  // The names and values of the headers, unchanged. Those with a login are missing: see keep_credentials.
   std::vector<std::pair<std::string, std::string>> headers;
   // The content of the request.
   std::string body;
@@ -121,6 +123,8 @@ struct HttpServerOptions {
   std::string bearer_token = {};
   // Answers only when the request is on the disk, so that a crash does not lose it. Needs persist(). Default: false.
   bool durable = false;
+  // Leaves the headers Authorization, Proxy-Authorization and Cookie in the elements. Default: false.
+  bool keep_credentials = false;
 };
 
 // Returns a source that listens for HTTP requests and emits each POST and PUT. Port 0 chooses a free one.
