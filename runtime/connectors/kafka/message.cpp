@@ -13,7 +13,6 @@
 namespace penstock::kafka {
 namespace {
 
-constexpr std::int64_t kNoTimestamp = -1;
 constexpr std::int64_t kLatestTimestamp = 9'214'646'400'000;  // the beginning of 2262, in milliseconds
 
 // Warns of a timestamp that a time_point cannot hold, at most once a minute in the whole process.

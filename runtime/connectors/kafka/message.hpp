@@ -9,6 +9,8 @@
 
 namespace penstock::kafka {
 
+inline constexpr std::int64_t kNoTimestamp = -1;
+
 // The result points into the message, and has no headers.
 MessageView view_of(const rd_kafka_message_t& message);
 // Replaces `packed` with the headers, for MessageView::headers.

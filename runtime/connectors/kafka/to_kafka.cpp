@@ -35,10 +35,21 @@ void KafkaSinkSetup::check() const {
 
 namespace {
 
-kafka::Conf configure_producer(const KafkaSinkOptions& options, kafka::Settings fixed, const kafka::Settings& preset) {
+// This is librdkafka's default, except that the empty key is a key like any other.
+std::int32_t partition_of(const rd_kafka_topic_t* topic, const void* key, std::size_t size, std::int32_t partitions,
+                          void* of_topic, void* of_record) {
+  const auto choose = key != nullptr ? rd_kafka_msg_partitioner_consistent : rd_kafka_msg_partitioner_random;
+  return choose(topic, key, size, partitions, of_topic, of_record);
+}
+
+kafka::Conf configure_producer(const KafkaSinkOptions& options, kafka::Settings fixed, kafka::Settings preset) {
+  preset["message.max.bytes"] = "1048588";      // the default of a broker
+  preset["partitioner"] = "consistent_random";  // This creates the settings of topics, which get partition_of() below.
   const kafka::Connection connection{"to_kafka()", options.brokers, options.reconnect, options.oauth_token};
   fixed["queue.buffering.max.messages"] = std::to_string(options.max_in_flight);
   kafka::Conf conf = connection.configure(fixed, preset, options.config);
+  if (!options.config.contains("partitioner"))
+    rd_kafka_topic_conf_set_partitioner_cb(rd_kafka_conf_get_default_topic_conf(conf.get()), partition_of);
   rd_kafka_conf_set_events(conf.get(), RD_KAFKA_EVENT_DR | RD_KAFKA_EVENT_ERROR);
   return conf;
 }

@@ -54,6 +54,39 @@ TEST_F(ToKafkaTest, RecordsHaveKeysHeadersPartitionsAndNulls) {
   EXPECT_EQ(got[2].value, "");
 }
 
+TEST_F(ToKafkaTest, TheEmptyKeyHasOnePartitionAndOtherKeysHaveThoseOfLibrdkafka) {
+  kafka.create("many", 6);
+  Stream<KafkaRecord> records(thread);
+  KafkaSinkOptions without_stickiness = options();
+  without_stickiness.config["sticky.partitioning.linger.ms"] = "0";
+  records.pipe(to_kafka("many", without_stickiness));
+  records.pipe(to_kafka("many", options()));
+  for (int x = 0; x < 20; ++x) records.emit({.key = "", .value = "v"});
+  records.emit({.key = "a", .value = "v"});  // Its CRC-32 is 3904355907.
+  records.drain();
+  EXPECT_THAT(kafka.read("many", 0, 40), SizeIs(40));
+  EXPECT_THAT(kafka.read("many", 3, 2), SizeIs(2));
+}
+
+TEST_F(ToKafkaTest, WritesARecordOfTheSizeThatBrokersAcceptByDefault) {
+  source.pipe(to_kafka("t", options()));
+  source.emit(std::string(1'048'000, 'x'));
+  source.drain();
+  EXPECT_THAT(arrived(1), ElementsAre(SizeIs(1'048'000)));
+}
+
+TEST_F(ToKafkaTest, TheTimestampZeroDoesNotBecomeThePresentTime) {
+  const std::chrono::system_clock::time_point zero;
+  Stream<KafkaRecord> records(thread);
+  records.pipe(to_kafka("t", options()));
+  records.emit({.value = "v", .timestamp = zero});
+  records.emit({.value = "v", .timestamp = zero + 5s});
+  records.drain();
+  const auto got = kafka.read("t", 0, 2);
+  EXPECT_EQ(got.at(0).timestamp, zero);
+  EXPECT_EQ(got.at(1).timestamp, zero + 5s);
+}
+
 TEST_F(ToKafkaTest, OneKeyStaysInOnePartition) {
   kafka.create("many", 8);
   Stream<KafkaRecord> records(thread);

@@ -6,6 +6,8 @@
 #include <chrono>
 #include <memory>
 
+#include "runtime/connectors/kafka/message.hpp"
+
 namespace penstock::kafka {
 namespace {
 
@@ -50,7 +52,8 @@ rd_kafka_resp_err_t hand_over(rd_kafka_t* client, const std::string& topic, Topi
   }
   if (payload.timestamp) {
     parts[count].vtype = RD_KAFKA_VTYPE_TIMESTAMP;
-    parts[count++].u.i64 = std::chrono::floor<std::chrono::milliseconds>(payload.timestamp->time_since_epoch()).count();
+    const auto time = std::chrono::floor<std::chrono::milliseconds>(payload.timestamp->time_since_epoch()).count();
+    parts[count++].u.i64 = time != 0 ? time : kNoTimestamp;  // librdkafka would replace 0 with the present time
   }
   if (headers) {
     parts[count].vtype = RD_KAFKA_VTYPE_HEADERS;
