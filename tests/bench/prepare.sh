@@ -25,10 +25,14 @@ build_project() {
 # Installs COMMIT as `old` and these sources as `new`, in build/NAME. Builds the project tests/bench/NAME against each of
 # them, in `old-bench` and `new-bench`.
 build_two_versions() {
-  local work=$PWD/build/$1 version
+  local work=$PWD/build/$1 version commit
   local -A sources=([old]=$work/source [new]=.)
+  commit=$(git rev-parse "$2^{commit}")
+  # The files get the time of their commit, so Ninja would not notice that they have changed.
+  grep -qsx "$commit" "$work/commit" || rm -rf "$work"/{source,old,old-build,old-bench}
   mkdir -p "$work/source"
-  git archive "$2" | tar -x -C "$work/source"
+  git archive "$commit" | tar -x -C "$work/source"
+  echo "$commit" >"$work/commit"
   for version in old new; do
     say "building the $version version"
     build_project "${sources[$version]}" "$work/$version-build" \

@@ -7,6 +7,7 @@ processes, and includes their start and their end.
 import contextlib
 import os
 import pathlib
+import re
 import resource
 import statistics
 import subprocess
@@ -78,6 +79,16 @@ def first_result(version):
     return statistics.median(times)
 
 
+def idle_memory(version):
+    """Returns the MiB that only the worker's processes use, while a client that has run one task waits."""
+    with (cluster_for(version, "graphs_bench", ("--threads", 2)) as (path, address, worker),
+          subprocess.Popen([path, *address, "near"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client):
+        print(16, 0, 1, 0, file=client.stdin, flush=True)
+        client.stdout.readline()
+        maps = [pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text() for pid in [worker.pid, *worker.children()]]
+    return sum(int(re.search(r"Private_Dirty: *(\d+)", text).group(1)) for text in maps) / 1024
+
+
 def kmeans(version):
     """Returns the ratio to the serial loop, as the mean for the two types of points."""
     lines = output_of(WORK / f"{version}-bench/kmeans_bench", 1, 20, "range").splitlines()
@@ -92,6 +103,7 @@ def rows():
         yield f"CPU seconds of a stencil of 160,000 tasks, {where}", cpu_seconds("graphs_bench", options, [], ["near"], 10 * stencil(1000))
     yield "CPU time of k-means against its serial loop", kmeans
     yield "milliseconds to a client's first result", first_result
+    yield "MiB of a worker with an idle client", idle_memory
 
 
 print("| medians | new | old | ratio | lowest and highest ratio |\n|---|---:|---:|---:|---|")
