@@ -22,6 +22,9 @@ namespace {
 constexpr char kOtherDecimal[] = "is not a number with the mark that the option decimal names";
 constexpr char kOtherCurrency[] =
     "has another currency than earlier cells of its column. To drop both signs, list them in the option units";
+constexpr char kRoundedInteger[] =
+    "is rounded, as a spreadsheet does with long numbers, so its last digits are lost. Save the column as text. If the "
+    "digits do not matter, make the member a double";
 constexpr char kGroupMark = '_';  // replaces the spaces and apostrophes that separate thousands
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
@@ -47,6 +50,14 @@ struct Decimal {
   std::string digits;
   int exponent = 0;
 };
+
+// Spreadsheets write a number of twelve or more digits as 4.00638E+12, whose exponent stands for its last digits.
+bool seems_rounded(const Decimal& number) {
+  constexpr std::size_t kShortestRounded = 12;
+  const std::size_t first = number.digits.find_first_not_of('0');
+  return number.exponent > 0 && first != std::string::npos &&
+         number.digits.size() - first + static_cast<std::size_t>(number.exponent) >= kShortestRounded;
+}
 
 // Removes the sign. Accountants also write a negative number as (7) or 7-.
 std::string_view without_sign(std::string_view text, bool& is_negative) {
@@ -237,15 +248,6 @@ bool is_ambiguous_number(std::string_view text) {
   return (mark == '.' || mark == ',') && text.find(mark) == text.size() - 4 && is_grouped(text, mark);
 }
 
-bool has_hidden_digits(std::string_view text) {
-  constexpr int kShortestRounded = 12;
-  int exponent = 0;
-  if (!take_exponent(text, exponent) || exponent <= 0) return false;
-  const std::size_t mark = std::min(text.find_last_of(".,"), text.size());
-  return exponent > std::ranges::count_if(text.substr(mark), is_digit) &&
-         exponent + std::ranges::count_if(text.substr(0, mark), is_digit) >= kShortestRounded;
-}
-
 Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
                     DialectEvidence& evidence) {
   const char decimal = spelling.decimal;
@@ -263,6 +265,7 @@ Refusal read_number(std::string_view text, const Shape& shape, void* to, const S
   std::string bare(text);
   if (!drop_unit(bare, spelling, learned)) return kOtherCurrency;
   Refusal refusal = parse_decimal(bare, decimal, is_fraction, learned, number);
+  if (refusal == nullptr && !is_fraction && spelling.may_be_rounded && seems_rounded(number)) return kRoundedInteger;
   if (refusal == nullptr) refusal = store_decimal(std::move(number), shape, to);
 
   if (refusal == nullptr || refusal == kAmbiguousNumber) evidence = learned;

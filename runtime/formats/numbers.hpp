@@ -26,9 +26,6 @@ inline constexpr char kOutOfRange[] = "is out of the range of its member";
 // changes. The caller sets `assumed`. For CSV, it derives that from `shown` of all columns (csv/file_evidence.cpp).
 Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
                     DialectEvidence& evidence);
-// Whether the text is a long number whose exponent stands for its last digits, as in 4.00638E+12. Spreadsheets round ids
-// of twelve or more digits that way.
-bool has_hidden_digits(std::string_view text);
 void write_number(const Shape& shape, const void* from, std::string& out);
 
 // The following functions access a number through its shape. Those for integers also take the shape of a time, for its

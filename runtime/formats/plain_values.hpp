@@ -115,7 +115,7 @@ inline bool is_plain_time(const Shape& shape) {
 }
 
 // Converts a time that counts the option time_unit since 1970. It refuses a time before February 1970, because that
-// suggests a wrong unit, of which the general code may warn.
+// suggests a wrong unit, which the general code looks for.
 inline bool read_plain_count(std::int64_t count, const Shape& shape, const Spelling& spelling, std::int64_t& ticks) {
   std::int64_t nanoseconds = 0;
   if (__builtin_mul_overflow(count, spelling.time_unit.count(), &nanoseconds) ||

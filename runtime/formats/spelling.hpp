@@ -58,6 +58,7 @@ struct Spelling {
     if constexpr (requires { options.units; }) {
       all.decimal = options.decimal;
       units = options.units;
+      may_be_rounded = true;
     } else if constexpr (requires { options.allow_nan; }) {
       allow_nan = options.allow_nan;
     }
@@ -74,6 +75,7 @@ struct Spelling {
   Duration time_unit{0};
   std::vector<std::string> units;
   bool allow_nan = false;
+  bool may_be_rounded = false;  // A spreadsheet may have saved the file.
 
  private:
   struct Warning {

@@ -14,14 +14,6 @@
 namespace penstock::detail {
 namespace {
 
-constexpr const char* kRoundedInteger =
-    "is rounded, as a spreadsheet does with long numbers, so its last digits are lost. Save the column as text. If the "
-    "digits do not matter, make the member a double";
-
-bool is_integer(const Shape& shape) {
-  return shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
-}
-
 bool is_optional(const CsvMember& member) { return member.shape().kind == Shape::Kind::kOptional; }
 
 // Says how to read a cell that looks like a mark for no value, or like a number with a unit.
@@ -197,7 +189,6 @@ bool CsvColumns::is_nothing(const Bound& bound, const CsvCell& cell, std::string
 Refusal CsvColumns::read_member(Bound& bound, const CsvCell& cell, char* to) {
   const std::string_view text = text_of(cell, dialect_, settings_->options.guard_formulas, scratch_);
   const bool is_empty = is_nothing(bound, cell, text);
-  if (!is_empty && is_integer(*bound.shape) && has_hidden_digits(text)) return kRoundedInteger;
   if (bound.optional == nullptr)
     return read_cell(is_empty ? "" : text, *bound.shape, to, *bound.spelling, bound.evidence);
   bound.optional->clear(to);

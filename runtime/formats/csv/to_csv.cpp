@@ -124,12 +124,14 @@ class CsvWriter {
     }
   }
 
+  // Whether commas stand between the cells, so that a reader rightly takes a point for the decimal mark.
+  bool implies_points() const { return options_.separator == ',' && options_.decimal == '.' && members_.size() > 1; }
+
   void write_value(const Shape& shape, const void* value, bool is_optional, std::string& line) const {
     if (shape.kind == Shape::Kind::kString) return write_string(shape.string_in(value), is_optional, line);
     const bool is_local_time = has_zone_ && shape.kind == Shape::Kind::kTime;
     // With the usual options, a number, bool or time needs no change and goes directly into the line.
-    if (options_.separator == ',' && options_.decimal == '.' && !options_.keep_text && !is_text(shape) &&
-        !is_local_time)
+    if (implies_points() && !options_.keep_text && !is_text(shape) && !is_local_time)
       return write_cell(shape, value, line);
     std::string text;
     if (is_local_time) {
@@ -142,7 +144,7 @@ class CsvWriter {
     if (options_.keep_text && is_integer && !is_plain_number(text)) return write_formula(text, line);
     if (shape.kind == Shape::Kind::kFloat) {
       // 1.234 could be read as a thousand here, but 1.2340 cannot.
-      if ((options_.separator != ',' || options_.decimal == ',') && is_ambiguous_number(text)) text += '0';
+      if (!implies_points() && is_ambiguous_number(text)) text += '0';
       std::ranges::replace(text, '.', options_.decimal);
     }
     line += text.find(options_.separator) == std::string::npos ? text : '"' + text + '"';

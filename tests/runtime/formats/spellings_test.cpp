@@ -49,11 +49,13 @@ TEST_F(Spellings, OfNumbers) {
 }
 
 TEST_F(Spellings, OfLongIntegersMustHaveAllDigits) {
-  for (const char* text : {"4.00638E+12", "4,00638E+12", "-1.23457e11", "4E+12"}) {
+  for (const char* text : {"4.00638E+12", "4,00638E+12", "-1.23457e11", "4E+12", "(4.00638E+12)", "4.00638E+12 "}) {
     EXPECT_THAT(whole({text}), HasSubstr("is rounded")) << text;
     EXPECT_THAT(first_of<std::optional<std::uint64_t>>({text}), HasSubstr("is rounded")) << text;
   }
   EXPECT_EQ(whole({"4.006381333931E+12"}), "4006381333931");
+  EXPECT_EQ(whole({"0E+12"}), "0");
+  EXPECT_EQ(whole({"LINE12"}), "is not a number");
   EXPECT_EQ(whole({"1.5E+10"}), "15000000000");
   EXPECT_EQ(real({"4.00638E+12"}), "4006380000000");
 }

@@ -38,6 +38,17 @@ TEST_F(ToCsv, GuardsNoTelephoneNumberAndReadsItBack) {
                                    HasSubstr(R"("'+43 664")"), HasSubstr(R"("+1 A1")"), HasSubstr(R"("+43 664")")));
 }
 
+struct OnlyMean {
+  double value;
+};
+
+TEST_F(ToCsv, WritesNoAmbiguousFractionIntoASingleColumn) {
+  write<OnlyMean>({{12.345}}, to_csv(path));
+  EXPECT_EQ(content(), "value\n12.3450\n");
+  csv<OnlyMean>(content());
+  EXPECT_THAT(records, ElementsAre(R"({"value":12.345})"));
+}
+
 TEST_F(ToCsv, WritesLocalTimesWithTheirOffsetsSoThatTheyAreReadBack) {
   using namespace std::chrono_literals;
   using std::chrono::sys_days;
