@@ -16,7 +16,7 @@ namespace penstock::worker {
 
 // The settings of a plan whose tasks are batches. The message Plan in cluster.proto explains `runs` and `longest_run`.
 // In short, `runs` says that the inputs are a stream's elements, and a batch may end early after `longest_run` unless
-// that is 0.
+// that is 0. Any batch ends after an input that has freed its resources.
 struct BatchTerms {
   std::string last;  // the name of the plan's last stage
   bool runs = false;

@@ -101,7 +101,7 @@ TEST(TaskEnd, GivesItsResourcesToItsOwnTasksThatReturnNothing) {
     EXPECT_EQ(client.gather(client.with(options).map(delegate, numbers)), numbers);
     std::vector<int> results;
     const Stream<int> source;
-    source.scatter(client).with(options).map(delegate).gather().sink([&](int x) { results.push_back(x); });
+    source.scatter(client).map(delegate).with(options).gather().sink([&](int x) { results.push_back(x); });
     for (const int x : numbers) source.emit(x);
     source.drain();
     EXPECT_EQ(results, numbers);

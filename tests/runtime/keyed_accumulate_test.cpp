@@ -16,6 +16,18 @@ struct Sale {
 
 int add_sale(int sum, const Sale& sale) { return sum + sale.amount; }
 
+TEST(DefaultKeyOptions, EvictNoKey) {
+  constexpr int kKeys = 70'000;
+  const Stream<int> keys;
+  int twice = 0;
+  const auto note = [&](const auto& result) { twice += result.second == 2 ? 1 : 0; };
+  const auto count = [](std::size_t sum, int /*key*/) { return sum + 1; };
+  keys.window(5).by(std::identity()).count().sink(note);
+  keys.keyed_accumulate(std::identity(), count, std::size_t{0}, {}).sink(note);
+  for (int i = 0; i < 2 * kKeys; ++i) keys.emit(i % kKeys);
+  EXPECT_EQ(twice, 2 * kKeys);
+}
+
 TEST(KeyedAccumulate, KeepsOneStateForEachKey) {
   Stream<Sale> source;
   auto out = source.keyed_accumulate(&Sale::shop, add_sale, 100).sink_to_vector();

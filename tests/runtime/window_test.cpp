@@ -410,18 +410,6 @@ TEST_F(WindowTokens, OfAnElementThatFailedAreReleasedAtOnce) {
   EXPECT_THAT(released, ElementsAre(2));
 }
 
-TEST(DefaultKeyOptions, EvictNoKey) {
-  constexpr int kKeys = 70'000;
-  const Stream<int> keys;
-  int twice = 0;
-  const auto note = [&](const auto& result) { twice += result.second == 2 ? 1 : 0; };
-  const auto count = [](std::size_t sum, int /*key*/) { return sum + 1; };
-  keys.window(5).by(std::identity()).count().sink(note);
-  keys.keyed_accumulate(std::identity(), count, std::size_t{0}, {}).sink(note);
-  for (int i = 0; i < 2 * kKeys; ++i) keys.emit(i % kKeys);
-  EXPECT_EQ(twice, 2 * kKeys);
-}
-
 TEST(WindowErrors, LeaveTheElementOut) {
   Stream<std::string> source;
   auto out = source.window(3).aggregate(Longest{"bad"}).sink_to_vector();

@@ -69,7 +69,9 @@ class FirstProcessTest : public OwnProcessesTest {
  protected:
   FirstProcessTest() {
     have_tenant_and_parent(1);
-    for (std::uint64_t id = 1; id <= 1000; ++id) submit(1, id);
+    submit(1, 1);
+    taken();
+    for (std::uint64_t id = 2; id <= 1000; ++id) submit(1, id);
     have_process(2, 'a', 1);
   }
 

@@ -98,8 +98,11 @@ TEST_F(Builds, TheFirstResultDecidesTheVersionOfALibraryThatOnlyTasksLoad) {
 TEST_F(Builds, AClientBringsTheVersionsOfItsEarlierResultsToANewScheduler) {
   worker_with(1, {});
   handle(ClientJoined{.client = ClientId{1}, .name = "c1", .met_libraries = {{"plugin.so", "old"}}});
+  clients_.push_back(1);
+  taken();
   have_plan(1, 1);
   submit(1, 1);
+  taken();
   const Versions own{Version("plugin.so", "new")};
   handle(BuildChanged{WorkerId{1}, {"", own, own}});
   finish(1, task_id(0));

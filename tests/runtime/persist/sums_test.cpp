@@ -160,16 +160,19 @@ TEST(IntegerSums, OfDurationsDoNotWrapWhenPartialSumsMerge) {
   expect_exact_sums(Unsigned::max(), Unsigned(7));
 }
 
-TEST(IntegerSums, OfUnsignedIntegersContinueAChecksumThroughRestarts) {
+TEST(IntegerSums, OfUnsignedIntegersDoNotWrapAroundAfterARestart) {
   const InFolder folder;
-  for (const std::uint64_t right : {UINT64_MAX - 1, UINT64_MAX - 3}) {
+  for (const std::uint64_t value : {UINT64_MAX, std::uint64_t{2}, std::uint64_t{0}}) {
     const Stream<std::uint64_t> in;
     const auto totals = in.total().sum().named("sum").sink_to_vector();
     in.persist("state.db");
-    in.emit(UINT64_MAX);
-    in.emit(UINT64_MAX);
-    in.close();
-    EXPECT_EQ(totals.values().back(), right);
+    in.emit(value);
+    if (value == UINT64_MAX) {
+      in.close();
+      EXPECT_EQ(totals.values().back(), UINT64_MAX);
+    } else {
+      EXPECT_THAT(refusal_of([&] { in.close(); }), ::testing::HasSubstr("does not fit into an integer of 64 bits"));
+    }
   }
 }
 

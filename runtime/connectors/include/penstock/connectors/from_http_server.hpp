@@ -59,7 +59,7 @@
 // - options.bearer_token: the token that clients must send. Default: they need none.
 // - options.durable: answers only when the request is on the disk. Default: false.
 // - options.keep_credentials: leaves the headers Authorization, Proxy-Authorization and Cookie in the elements. Dead letters
-//   and the journal then have them too. Default: false.
+//   and the journal then have them too. With a bearer_token, Authorization is always removed. Default: false.
 //
 // Errors: from_http_server() throws Error for invalid options. If the server cannot listen on the port, the source's
 // ErrorPolicy handles the error; by default, drain() throws it. The message has the address and the reason. The source

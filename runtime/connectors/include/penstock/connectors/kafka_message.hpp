@@ -45,7 +45,7 @@ struct KafkaRecord {
   bool tombstone = false;
   std::vector<KafkaHeader> headers = {};
   // The time of the event, such as the timestamp of a KafkaMessage. Default: the time at which the record is sent.
-  // 1970-01-01 is written as a missing timestamp, which from_kafka() reads as that time.
+  // The time 0 is written as a missing timestamp, which from_kafka() reads as 0.
   std::optional<std::chrono::system_clock::time_point> timestamp = {};
 };
 
