@@ -317,6 +317,8 @@ def works_behind_haproxy_with_the_settings_of_the_manual(cluster):
         program.wait_for_log("(?s)reconnected.*lost the scheduler")
         time.sleep(1)
         net.start_scheduler()
+        # The program counts its workers at its end. Its own process may return before the worker does.
+        net.scheduler.wait_for_log("worker 'w' joined")
         net.release("task")
         succeeds(program)
         stranger = cluster.start("stranger", [net.program, "hold"], {"PENSTOCK_SCHEDULER": address, "PENSTOCK_TOKEN": "wrong"})
