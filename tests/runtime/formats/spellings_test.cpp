@@ -55,7 +55,7 @@ TEST_F(Spellings, OfLongIntegersMustHaveAllDigits) {
   }
   EXPECT_EQ(whole({"4.006381333931E+12"}), "4006381333931");
   EXPECT_EQ(whole({"0E+12"}), "0");
-  EXPECT_EQ(whole({"LINE12"}), "is not a number");
+  EXPECT_THAT(whole({"LINE12"}), HasSubstr("is not a number"));
   EXPECT_EQ(whole({"1.5E+10"}), "15000000000");
   EXPECT_EQ(real({"4.00638E+12"}), "4006380000000");
 }

@@ -56,7 +56,7 @@ class IntegerSum {
     throw Error(kIsWholeDuration<V>
                     ? "sum(): the sum does not fit into the type of the durations. Add up durations with "
                       "a larger unit, or std::chrono::duration<double>"
-                    : "sum(): the sum does not fit into an integer of 64 bits. Add up double or long "
+                    : "sum(): overflow: the sum does not fit into an integer of 64 bits. Add up double or long "
                       "double values instead. For a checksum, write an aggregate whose combine() adds");
   }
 
