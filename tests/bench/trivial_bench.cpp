@@ -1,7 +1,9 @@
 // Measures the rate of trivial futures and of empty elements, with two worker processes or on the cluster at ADDRESS. It uses
 // only calls that released versions have, so that they can be compared.
 //
-//   trivial_bench futures|elements|unordered COUNT [ADDRESS]
+//   trivial_bench [ADDRESS]
+//
+// Each line of the standard input is `futures`, `elements` or `unordered`, and a count. The answer is a line with the rate.
 #include <chrono>
 #include <iostream>
 #include <penstock/penstock.hpp>
@@ -33,10 +35,7 @@ long sum_of_elements(const penstock::Client& client, long count, penstock::Order
   return sum;
 }
 
-double rate_of(const std::string& kind, long count, const std::string& address) {
-  const auto client = address.empty() ? penstock::Client::local({.workers = 2, .dashboard = false})
-                                      : penstock::Client::connect(address);
-  client.wait_for_workers(address.empty() ? 2 : 1);
+double rate_of(const penstock::Client& client, const std::string& kind, long count) {
   const auto order = kind == "unordered" ? penstock::Order::kCompletion : penstock::Order::kArrival;
   const auto begin = std::chrono::steady_clock::now();
   const long sum = kind == "futures" ? sum_of_futures(client, count) : sum_of_elements(client, count, order);
@@ -48,9 +47,14 @@ double rate_of(const std::string& kind, long count, const std::string& address) 
 
 int main(int argc, char** argv) try {
   penstock::init();
-  const long count = argc == 3 || argc == 4 ? std::stol(argv[2]) : 0;
-  if (count < 1) throw penstock::Error("usage: trivial_bench futures|elements|unordered COUNT [ADDRESS]");
-  std::cout << argv[1] << ": " << std::fixed << rate_of(argv[1], count, argc == 4 ? argv[3] : "") << " per second\n";
+  const auto client =
+      argc > 1 ? penstock::Client::connect(argv[1]) : penstock::Client::local({.workers = 2, .dashboard = false});
+  client.wait_for_workers(argc > 1 ? 1 : 2);
+  std::string kind;
+  for (long count = 0; std::cin >> kind >> count;) {
+    const double rate = rate_of(client, kind, count);
+    std::cout << kind << ": " << std::fixed << rate << " per second\n" << std::flush;
+  }
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';
   return 1;

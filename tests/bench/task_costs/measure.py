@@ -1,7 +1,8 @@
 """The measurements of task_costs.sh. Usage: measure.py FOLDER WORD
 
 FOLDER has the installed versions `new` and `old`, and their programs in `new-bench` and `old-bench`. A CPU time is that of all
-processes, and includes their start and their end.
+processes, and includes their start and their end. The speed of a shared machine changes within seconds, so the two versions
+take turns with the parts of each job.
 """
 
 import contextlib
@@ -20,6 +21,7 @@ from cluster_test import Cluster
 ROUNDS = int(os.environ.get("ROUNDS", "9"))
 WORK = pathlib.Path(sys.argv[1])
 LOCAL = ()
+PARTS = 20
 WIDTH = 16  # of the stencil
 WORKERS = {"one worker with two threads": ("--threads", 2), "two workers": ("--workers", 2, "--threads", 1)}
 
@@ -41,8 +43,15 @@ def cluster_for(version, program, options):
         worker.wait()
 
 
-def output_of(*command, text=""):
-    return subprocess.run([str(part) for part in command], input=text, text=True, check=True, capture_output=True).stdout
+@contextlib.contextmanager
+def client_of(*command):
+    """Yields a function that sends a line to the program, and returns its answer."""
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as client:
+        def ask(line):
+            print(line, file=client.stdin, flush=True)
+            return client.stdout.readline()
+        yield ask
+    assert client.returncode == 0, command
 
 
 def cpu_of_children():
@@ -50,13 +59,26 @@ def cpu_of_children():
     return usage.ru_utime + usage.ru_stime
 
 
-def cpu_seconds(program, options, arguments, after_address=(), text=""):
-    def measure(version):
-        before = cpu_of_children()
-        with cluster_for(version, program, options) as (path, address, _):
-            output_of(path, *arguments, *address, *after_address, text=text)
-        return cpu_of_children() - before
+def cpu_seconds(program, options, part, *arguments):
+    """Returns the measurement of a job that has this line for each of its parts."""
+    def measure(versions):
+        with contextlib.ExitStack() as first, contextlib.ExitStack() as second:
+            clients, seconds = [], []
+            for version, processes in zip(versions, (first, second), strict=True):
+                path, address, _ = processes.enter_context(cluster_for(version, program, options))
+                clients.append(processes.enter_context(client_of(path, *address, *arguments)))
+            for ask in PARTS * clients:
+                ask(part)
+            for processes in first, second:  # A process counts when it has been waited for.
+                before = cpu_of_children()
+                processes.close()
+                seconds.append(cpu_of_children() - before)
+        return seconds
     return measure
+
+
+def one_by_one(measure):
+    return lambda versions: [measure(version) for version in versions]
 
 
 def stencil(rows):
@@ -66,7 +88,7 @@ def stencil(rows):
         for column in range(WIDTH):
             inputs = range(first + max(column - 1, 0), first + min(column + 2, WIDTH))
             numbers += [len(inputs), *inputs]
-    return " ".join(map(str, numbers)) + "\n"
+    return " ".join(map(str, numbers))
 
 
 def first_result(version):
@@ -75,35 +97,34 @@ def first_result(version):
     with cluster_for(version, "trivial_bench", ("--threads", 2)) as (path, address, _):
         for _ in range(5):
             time.sleep(0.3)  # The processes of the last client end meanwhile.
-            times.append(1000 / float(output_of(path, "futures", 1, *address).split()[1]))
+            with client_of(path, *address) as ask:
+                times.append(1000 / float(ask("futures 1").split()[1]))
     return statistics.median(times)
 
 
 def idle_memory(version):
     """Returns the MiB that only the worker's processes use, while a client that has run one task waits."""
-    with (cluster_for(version, "graphs_bench", ("--threads", 2)) as (path, address, worker),
-          subprocess.Popen([path, *address, "near"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client):
-        print(16, 0, 1, 0, file=client.stdin, flush=True)
-        client.stdout.readline()
+    with cluster_for(version, "trivial_bench", ("--threads", 2)) as (path, address, worker), client_of(path, *address) as ask:
+        ask("futures 1")
         maps = [pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text() for pid in [worker.pid, *worker.children()]]
     return sum(int(re.search(r"Private_Dirty: *(\d+)", text).group(1)) for text in maps) / 1024
 
 
 def kmeans(version):
     """Returns the ratio to the serial loop, as the mean for the two types of points."""
-    lines = output_of(WORK / f"{version}-bench/kmeans_bench", 1, 20, "range").splitlines()
+    lines = subprocess.check_output([WORK / f"{version}-bench/kmeans_bench", "1", "20", "range"], text=True).splitlines()
     return statistics.mean(float(line.split()[-4]) for line in lines)
 
 
 def rows():
     for where, options in {"a local cluster": LOCAL, **WORKERS}.items():
-        yield f"CPU seconds of 1 million empty futures, {where}", cpu_seconds("trivial_bench", options, ["futures", 1_000_000])
-        yield f"CPU seconds of 10 million empty elements, {where}", cpu_seconds("trivial_bench", options, ["elements", 10_000_000])
+        yield f"CPU seconds of 1 million empty futures, {where}", cpu_seconds("trivial_bench", options, f"futures {1_000_000 // PARTS}")
+        yield f"CPU seconds of 10 million empty elements, {where}", cpu_seconds("trivial_bench", options, f"elements {10_000_000 // PARTS}")
     for where, options in WORKERS.items():
-        yield f"CPU seconds of a stencil of 160,000 tasks, {where}", cpu_seconds("graphs_bench", options, [], ["near"], 10 * stencil(1000))
-    yield "CPU time of k-means against its serial loop", kmeans
-    yield "milliseconds to a client's first result", first_result
-    yield "MiB of a worker with an idle client", idle_memory
+        yield f"CPU seconds of a stencil of 160,000 tasks, {where}", cpu_seconds("graphs_bench", options, stencil(10_000 // PARTS), "near")
+    yield "CPU time of k-means against its serial loop", one_by_one(kmeans)
+    yield "milliseconds to a client's first result", one_by_one(first_result)
+    yield "MiB of a worker with an idle client", one_by_one(idle_memory)
 
 
 print("| medians | new | old | ratio | lowest and highest ratio |\n|---|---:|---:|---:|---|")
@@ -112,8 +133,10 @@ for name, measure in rows():
         continue
     new, old = [], []
     for turn in range(ROUNDS):
-        for version, figures in [("new", new), ("old", old)][::1 if turn % 2 else -1]:
-            figures.append(measure(version))
+        step = 1 if turn % 2 else -1
+        of_new, of_old = measure(["new", "old"][::step])[::step]
+        new.append(of_new)
+        old.append(of_old)
     ratios = sorted(a / b for a, b in zip(new, old, strict=True))
     print(f"| {name} | {statistics.median(new):.2f} | {statistics.median(old):.2f} | {statistics.median(ratios):.2f} | "
           f"{ratios[0]:.2f} to {ratios[-1]:.2f} |", flush=True)
