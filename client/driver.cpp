@@ -115,6 +115,7 @@ void Driver::with_core(absl::FunctionRef<void(Core&, TimePoint, std::vector<Acti
       for (Event& event : dropped_->take()) state_.core.handle(std::move(event), now, actions);
     }
     use(state_.core, now, actions);
+    count_free_slots();
     if (!actions.empty() && !detail::cluster_stayed_in_parent()) session = state_.session;
     due = state_.core.next_deadline().value_or(TimePoint::max());
   }

@@ -176,6 +176,7 @@ class Driver final : public detail::TaskPort,
   bool wants_output() const { return options_.show_output && !options_.has_own_workers; }
   void give_up(const OptionalTasks& tasks);
   void wait_for_first_result(TimePoint deadline);
+  void count_free_slots() PENSTOCK_REQUIRES(mutex_);
 
   detail::PlanPtr call_plan(const CallPlans::Call& call);
   std::shared_ptr<const RegisteredPlan> register_plan(std::vector<detail::Stage> stages, TaskOptions options,
@@ -228,7 +229,8 @@ class Driver final : public detail::TaskPort,
   mutable detail::Mutex mutex_;
   State state_ PENSTOCK_GUARDED_BY(mutex_);
   Cluster cluster_;
-  std::atomic<std::size_t> expected_tasks_{0};  // their arguments are not there yet
+  std::atomic<std::size_t> expected_tasks_{0};               // their arguments are not there yet
+  std::atomic<std::size_t> free_slots_{options_.max_tasks};  // for tasks, as of the core's last event
   std::atomic<bool> has_result_{false};
   std::atomic<std::size_t> first_tasks_{0};  // the calls of wait_for_room() before the first result
   ChangeSignal changes_;

@@ -176,7 +176,7 @@ Input Driver::input_of(detail::Encoded& from) const {
   if (input.parts.empty() && cluster_.shares && from.bytes.size() >= kLeastShared) {
     if (auto shared = proto_values::SharedBytes::make(from.bytes); shared.ok()) share(input, *std::move(shared));
   }
-  if (input.shared == nullptr) input.bytes = absl::Cord(std::move(from.bytes));
+  if (input.shared == nullptr) input.bytes = std::move(from.bytes);
   return input;
 }
 
@@ -204,11 +204,23 @@ std::size_t Driver::tasks_of(const std::vector<std::uint64_t>& nodes) const {
   return state_.core.tasks_of(nodes);
 }
 
+// Each submit() asks, so this takes no lock. An expected task enters the core before it stops being expected, so it
+// cannot be missed in this order.
 bool Driver::has_room() const {
-  const detail::MutexLock lock(mutex_);
+  const std::size_t expected = expected_tasks_;
+  return expected < free_slots_;
+}
+
+void Driver::count_free_slots() {
   const Load load = state_.core.load();
-  return state_.core.is_closed() || (load.tasks + expected_tasks_ < options_.max_tasks &&
-                                     load.bytes < options_.max_bytes && load.plans < kMaxPlans);
+  const bool is_full = load.tasks >= options_.max_tasks || load.bytes >= options_.max_bytes || load.plans >= kMaxPlans;
+  std::size_t slots = is_full ? 0 : options_.max_tasks - load.tasks;
+  if (state_.core.is_closed()) slots = SIZE_MAX;
+  if (slots > free_slots_) {
+    free_slots_ = slots;  // A waiting thread must see this, unless ChangeSignal::notify() sees that thread.
+  } else {
+    free_slots_.store(slots, std::memory_order_release);
+  }
 }
 
 // Tasks travel alone until a result shows that they are short. A quick loop would send tens of thousands of them while the

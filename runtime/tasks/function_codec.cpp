@@ -1,5 +1,6 @@
 #include "penstock/detail/tasks/function_codec.hpp"
 
+#include "runtime/tasks/module_list.hpp"
 #include "runtime/tasks/program_events.hpp"
 
 namespace penstock::detail {
@@ -10,6 +11,10 @@ bool read(Decoder& in, CodeReference& out) { return in.read(out.build_id) && in.
 }  // namespace
 
 void encode_code(const void* code, std::string& out) {
+  if (const auto own = code_in_program(code)) {  // Each submit() comes here, so this case allocates nothing.
+    encode_length(own->build_id.size(), out);
+    return encode(own->offset, out.append(own->build_id));
+  }
   const CodeReference reference = reference_to_code(code);
   encode(reference.build_id, out);
   encode(reference.offset, out);

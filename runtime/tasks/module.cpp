@@ -219,13 +219,17 @@ std::optional<LoadedModule> find_module(std::string_view build_id) {
   return module;
 }
 
-CodeReference reference_to_code(const void* address) {
-  // The program itself is never unloaded, so its code needs neither the linker's lock nor that of the cache.
+// The program itself is never unloaded, so its code needs neither the linker's lock nor that of the cache.
+std::optional<ProgramCode> code_in_program(const void* address) {
   static const dl_phdr_info program = first_module();
   static const std::string_view program_id = build_id_of(program);
-  if (const auto at = reinterpret_cast<std::uintptr_t>(address); !program_id.empty() && holds(program, at, PF_X)) {
-    return {std::string(program_id), at - program.dlpi_addr};
-  }
+  const auto at = reinterpret_cast<std::uintptr_t>(address);
+  if (program_id.empty() || !holds(program, at, PF_X)) return std::nullopt;
+  return ProgramCode{program_id, at - program.dlpi_addr};
+}
+
+CodeReference reference_to_code(const void* address) {
+  if (const auto own = code_in_program(address)) return {std::string(own->build_id), own->offset};
   static auto& cache = *new ModuleCache<std::unordered_map<const void*, CodeReference>>;
   CodeReference reference = cache.get(address, find_reference);
   if (reference.build_id.empty()) {

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "penstock/detail/tasks/module.hpp"
@@ -19,5 +21,14 @@ struct ListedModule {
 
 // Returns all modules. The program comes first.
 std::vector<ListedModule> list_modules();
+
+// Like a CodeReference, but without a copy of the build-id.
+struct ProgramCode {
+  std::string_view build_id;
+  std::uint64_t offset = 0;
+};
+
+// Returns nothing unless the address is in the code of the program itself.
+std::optional<ProgramCode> code_in_program(const void* address);
 
 }  // namespace penstock::detail
