@@ -14,7 +14,7 @@ class ProcessLoad {
  public:
   // A verdict needs this much time. The start of a further process takes about as long.
   static constexpr std::chrono::milliseconds kPeriod{20};
-  static constexpr std::chrono::microseconds kBriefTask{200};
+  static constexpr std::chrono::microseconds kBriefTask{500};
 
   explicit ProcessLoad(TimePoint since = {}) : since_(since) {}
 
