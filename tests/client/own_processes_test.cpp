@@ -76,6 +76,9 @@ TEST_F(ClientWithOwnProcesses, StartsNoFurtherProcessForOneTaskAtATime) {
 }
 
 TEST_F(ClientWithOwnProcesses, StartsNoFurtherProcessIfTheMemoryHasNoRoom) {
+#ifdef __SANITIZE_THREAD__
+  GTEST_SKIP() << "ThreadSanitizer triples the memory of the model, so that one process exceeds the limit";
+#endif
   const Client one = Client::local({.workers = 1, .threads = 4, .dashboard = false, .memory_limit = 700U << 20U});
   const auto with_model = [](int) {
     static const std::vector<char> model(400U << 20U, 1);
