@@ -85,7 +85,14 @@ void Core::State::lose_worker(Worker& worker, std::string_view why) {
     found->second.until = now + options.exit_report_timeout;
   worker.lost_followers = lose_followers(worker);
   const bool fresh_report = has_fresh_report(worker);
-  if (presumed_dead && fresh_report) history.retract_exit(worker.family_name, *presumed_dead);
+  if (presumed_dead && fresh_report) {
+    history.retract_exit(worker.family_name, *presumed_dead);
+    // The blame for a presumed death rests on a guess of which tasks were running. The report knows that.
+    for (auto& [id, run] : worker.strays) {
+      Task* const task = tasks.find(id);
+      if (task != nullptr && !names(*worker.exit_report, id)) excuse(*task, run, worker);
+    }
+  }
   if (worker.leaving || worker.is_alive) {
     settle_without_blame(worker);
   } else if (fresh_report && worker.exit_report->stack_follows) {

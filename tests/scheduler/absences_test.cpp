@@ -104,6 +104,22 @@ TEST_F(Absences, OfAWorkerEndAtOnceWithTheReportOfItsDeath) {
   EXPECT_EQ(counters().workers_lost, 1U);
 }
 
+TEST_F(Absences, OfAWorkerBlameNoTaskThatALateReportDoesNotName) {
+  have_running_task();
+  for (std::uint64_t id = 1; id <= 2; ++id) {
+    cut_worker(id);
+    after(20s);
+    worker_exited("w" + std::to_string(id), 9, {});
+    add_worker(id + 1);
+    actions();
+  }
+  add_worker(4);
+  actions();
+  cut_worker(3);
+  worker_exited("w3", 9, {task_id(0)});
+  EXPECT_THAT(actions(), ElementsAre(HasSubstr("close w3"), "run w4 t0 a4 p1 'a'"));
+}
+
 TEST_F(Absences, OfAWorkerCountAsALossAlthoughItIsRetiredAfterItsPresumedDeath) {
   have_running_task();
   add_worker(2);
