@@ -40,6 +40,22 @@ TEST_F(Watermarks, AreTheSmallestOfTheInputsThatHaveNotEnded) {
   EXPECT_THAT(after_end(other), ElementsAre("10..20 a 1"));
 }
 
+TEST_F(Watermarks, WaitForTheSlowestOfManyInputsWhereverItIs) {
+  for (const std::size_t count : {2, 3, 7, 65}) {
+    for (std::size_t slowest = 0; slowest < count; slowest += 1 + count / 10) {
+      const Stream<Event> all(loop);
+      std::vector<Stream<Event>> inputs;
+      while (inputs.size() < count) with_time(inputs.emplace_back(loop)).connect(all);
+      note_sums(all.tumbling(10s), lines);
+      EXPECT_THAT(after(inputs[slowest], {{1}}), IsEmpty());
+      for (std::size_t i = 0; i < count; ++i) EXPECT_THAT(after(inputs[i], {{i == slowest ? 9 : 25}}), IsEmpty());
+      EXPECT_THAT(after(inputs[slowest], {{10}}), ElementsAre("0..10 a 2"));
+      EXPECT_THAT(after_end(inputs[slowest]), ElementsAre("10..20 a 1"));
+      for (const Stream<Event>& input : inputs) after_end(input);
+    }
+  }
+}
+
 TEST_F(Watermarks, IgnoreAnInputThatWasDisconnected) {
   const auto slow = with_time(other);
   const auto both = with_time(source).union_with(slow);
