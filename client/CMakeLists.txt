@@ -12,6 +12,7 @@ penstock_public_library(penstock_client
   driver_options.cpp
   driver_plans.cpp
   driver_tasks.cpp
+  driver_waits.cpp
   fetcher.cpp
   own_program.cpp
   plans.cpp

@@ -79,6 +79,7 @@ class Driver final : public detail::TaskPort,
   std::shared_ptr<void> expect_task() override;
   detail::CellPtr submit_again(const detail::FailedTask& task, TimePoint deadline) override;
   void cancel(const detail::CellPtr& cell) override;
+  std::shared_ptr<proto_link::Poller> poller_of_session() const override;
   void make_optional(const detail::CellPtr& cell, bool is_invitation) override;
   unsigned threads() const override { return cluster_.is_cut_off ? 0 : cluster_.threads.load(); }
   std::size_t tasks_of(const std::vector<std::uint64_t>& nodes) const override;

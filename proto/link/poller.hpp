@@ -101,6 +101,7 @@ class Poller {
 
   // Starts the threads. Call it once.
   void start(unsigned threads = 1);
+  bool has_one_thread() const { return threads_.size() == 1; }
   grpc::CompletionQueue* queue() const { return queue_.get(); }
 
  private:

@@ -8,6 +8,7 @@ penstock_test(client_test LABEL integration BUSY SHARDS 3 COST 40
     distributed_time_test.cpp independent_futures_test.cpp keyed_runs_test.cpp whole_values_test.cpp
     ends_test.cpp generator_test.cpp transform_reduce_test.cpp
     dependent_futures_test.cpp own_processes_test.cpp task_causes_test.cpp verify_test.cpp
+    waiting_reader_test.cpp
   LIBRARIES penstock::penstock penstock_scheduler penstock_worker)
 
 # A separate program, because persist() changes when file sinks truncate.

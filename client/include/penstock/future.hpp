@@ -103,7 +103,7 @@ class Future {
 
   // Waits for the task and returns its result, decoded again in each call. Throws a TaskError if the task failed.
   T get() const {
-    cell().wait();
+    wait();
     if (cell().outcome().error) cell().note_read();
     if (cell().outcome().kept.empty()) return detail::value_of<T>(cell().outcome());
     const auto here = detail::here(port_, cell_pointer());
@@ -111,7 +111,7 @@ class Future {
     return detail::value_of<T>(here->outcome());
   }
   // Waits until the task has a result or an error, and does not throw that error.
-  void wait() const { cell().wait(); }
+  void wait() const { detail::wait_for_cell(port_, *cell_pointer()); }
   // Waits for at most this time. Returns false if the task has not finished by then.
   bool wait_for(Interval time) const { return cell().wait_for(time); }
 
@@ -257,23 +257,16 @@ void when_all(const std::vector<Future<T>>& futures, std::function<void()> then)
 template <class T>
 std::size_t wait_first(const std::vector<Future<T>>& futures) {
   struct First {
-    detail::Mutex mutex;
-    std::condition_variable changed;
-    std::optional<std::size_t> index PENSTOCK_GUARDED_BY(mutex);
+    std::size_t index = 0;
+    detail::Cell found;
   };
   const auto first = std::make_shared<First>();
   detail::when_first(futures, [first](std::size_t index) {
-    const detail::MutexLock lock(first->mutex);
     first->index = index;
-    first->changed.notify_all();
+    first->found.settle({});
   });
-  const auto is_there = [&] {
-    first->mutex.assume_held();
-    return first->index.has_value();
-  };
-  if (!detail::wait_in_task(first->mutex, first->changed, std::nullopt, is_there)) detail::throw_stopped();
-  const detail::MutexLock lock(first->mutex);
-  return *first->index;
+  detail::wait_for_cell(futures.front().port(), first->found);
+  return first->index;
 }
 
 // Waits for all tasks without blocking. Completes with void(std::exception_ptr).

@@ -16,6 +16,10 @@
 #include "penstock/loop.hpp"
 #include "penstock/task_options.hpp"
 
+namespace penstock::proto_link {
+class Poller;
+}
+
 namespace penstock::detail {
 
 class FailedTask {
@@ -127,6 +131,8 @@ class TaskPort {
 
   // Lets the end of the client wait until the cell has settled, and check that its error was read.
   virtual void expect_effect(const CellPtr&, bool /*is_callback*/) {}
+  // Returns the poller of the connection, or null.
+  virtual std::shared_ptr<proto_link::Poller> poller_of_session() const { return nullptr; }
   // Whether the connection to the scheduler is lost at the moment.
   virtual bool is_cut_off() const { return false; }
 
@@ -146,6 +152,9 @@ class TaskPort {
   virtual const std::shared_ptr<Loop>& loop() const = 0;
 };
 using PortPtr = std::shared_ptr<TaskPort>;
+
+// Works like cell.wait(), but answers sooner if the cell belongs to a task of this port.
+void wait_for_cell(const std::weak_ptr<TaskPort>& port, Cell& cell);
 
 // Notes that the task on the calling thread, if there is one, has submitted this cell's task.
 void note_submitted(const PortPtr& port, const CellPtr& cell);
