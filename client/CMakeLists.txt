@@ -66,6 +66,7 @@ penstock_public_library(penstock_client
   streams/key_order.cpp
   streams/loose_end.cpp
   streams/ordered_queue.cpp
+  streams/outage_waits.cpp
   streams/outages.cpp
   streams/pacer.cpp
   streams/remote_batches.cpp

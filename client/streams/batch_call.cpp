@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/streams/outage_waits.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "penstock/task.hpp"
 
@@ -121,7 +122,8 @@ void submit_batch(const BatchCall& call, std::vector<BatchElement> elements) {
       batch.add(input);
     }
   }
-  const CellPtr task = call.port->submit(call.plan, std::move(batch), Want::kHere);
+  const CellPtr task =
+      waiting_out(call.port, call.port->submit(call.plan, std::move(batch), Want::kHere), Want::kHere, call.waits_for);
   cancel_with_last_result(call.port, task, elements);
   task->watch([call, task, elements = std::move(elements)] { batch_finished(call, elements, task); });
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "penstock/detail/graph/node_life.hpp"
 #include "penstock/detail/task_port.hpp"
 
 namespace penstock::detail {
@@ -22,8 +23,9 @@ struct BatchElement {
 // The data that all batches of one node share.
 struct BatchCall {
   PortPtr port;
-  PlanPtr plan;      // has a batch_stage()
-  std::string node;  // the node's name, for errors
+  PlanPtr plan;                     // has a batch_stage()
+  std::string node;                 // the node's name, for errors
+  Shared<NodeLife> waits_for = {};  // as in RemoteElement
 };
 
 // Submits the elements as one task, and settles the result of each element later.

@@ -300,6 +300,14 @@ std::vector<NodePtr> local_nodes_before(NodeBase& node) {
   return nodes;
 }
 
+bool Gather::waits_out_upstream() {
+  const auto is_scatter = [](NodeBase& node) { return node.facts().is_scatter; };
+  for (const NodePtr& before : nodes_before(node(), kOnlyStreams, is_scatter)) {
+    if (auto* const tasks = dynamic_cast<WaitsOutOutages*>(before.get())) tasks->wait_out_for(life());
+  }
+  return true;
+}
+
 std::vector<NodePtr> Gather::hidden_nodes() {
   std::vector<NodePtr> nodes;
   each_scatter_before(*this, [&nodes](Scatter& scatter) {

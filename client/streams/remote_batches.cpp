@@ -146,7 +146,7 @@ void RemoteBatchNode::close_batch() {
   const Flight flight = std::move(flight_);
   if (!batch_.empty()) {
     loop()->cancel(timer_);
-    submit_batch({port_, plan(), name()}, std::exchange(batch_, {}));
+    submit_batch({port_, plan(), name(), waiting_gather()}, std::exchange(batch_, {}));
   }
   in_batch_ = in_waiting_ = 0;
   const auto watermarks = std::exchange(watermarks_, {});

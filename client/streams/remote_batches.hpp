@@ -10,6 +10,7 @@
 #include "client/streams/batch_call.hpp"
 #include "client/streams/loose_end.hpp"
 #include "client/streams/ordered_queue.hpp"
+#include "client/streams/outage_waits.hpp"
 #include "client/streams/remote_rows.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
@@ -21,7 +22,9 @@ namespace penstock::detail {
 
 // Collects finished elements on the client's loop. Passes the elements of a batch on as soon as its task is submitted,
 // each with a cell for its result. They keep their tickets, and so their slots, tokens and dead letters.
-class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteElement>, public Cancellable {
+class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteElement>,
+                        public Cancellable,
+                        public WaitsOutOutages {
  public:
   RemoteBatchNode(const NodeContext& context, PortPtr port, std::shared_ptr<ScatterGate> gate, Stage stage,
                   TaskOptions task_options, const BatchOptions& options);

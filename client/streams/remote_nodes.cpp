@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/log.hpp"
+#include "client/streams/outage_waits.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/unfinished_elements.hpp"
 #include "client/streams/unneeded.hpp"
@@ -35,28 +36,32 @@ TaskOptions merged(const TaskOptions& a, const TaskOptions& b) {
   return both;
 }
 
-CellPtr submit_after(const PortPtr& port, const CellPtr& before, const PlanPtr& plan, Want want);
+CellPtr submit_after(const PortPtr& port, const CellPtr& before, const PlanPtr& plan, Want want,
+                     const Shared<NodeLife>& gather);
 
 // Submits the plan on the outcome of one element or a run.
-CellPtr submit_on(const PortPtr& port, const CellPtr& settled, const PlanPtr& plan, Want want) {
+CellPtr submit_on(const PortPtr& port, const CellPtr& settled, const PlanPtr& plan, Want want,
+                  const Shared<NodeLife>& gather) {
   const Outcome& outcome = settled->outcome();
   if (outcome.error || is_dropped(outcome)) return settled;
-  if (!outcome.many) return port->submit(plan, Encoded(outcome), want);
-  if (outcome.many->parts.empty()) return port->submit_run(plan, *outcome.many, want);
+  if (!outcome.many) return waiting_out(port, port->submit(plan, Encoded(outcome), want), want, gather);
+  if (outcome.many->parts.empty()) return waiting_out(port, port->submit_run(plan, *outcome.many, want), want, gather);
   RunBuilder all(nullptr, {}, 0);
-  for (const Run::Part& part : outcome.many->parts) all.add(part.elements, submit_after(port, part.cell, plan, want));
+  for (const Run::Part& part : outcome.many->parts)
+    all.add(part.elements, submit_after(port, part.cell, plan, want, gather));
   return all.take();
 }
 
 // The same, when the earlier task has finished.
-CellPtr submit_after(const PortPtr& port, const CellPtr& before, const PlanPtr& plan, Want want) {
+CellPtr submit_after(const PortPtr& port, const CellPtr& before, const PlanPtr& plan, Want want,
+                     const Shared<NodeLife>& gather) {
   before->is_input.store(true, std::memory_order_release);
-  if (before->settled()) return submit_on(port, before, plan, want);
+  if (before->settled()) return submit_on(port, before, plan, want, gather);
   auto result = std::make_shared<Cell>();
   result->follow(before);
-  before->watch([port, before, plan, want, result] {
+  before->watch([port, before, plan, want, gather, result] {
     if (result->settled()) return;  // cancelled
-    const CellPtr cell = submit_on(port, before, plan, want);
+    const CellPtr cell = submit_on(port, before, plan, want, gather);
     result->follow(cell);
     if (result->settled()) cancel_all(port, {cell});
     cell->watch([cell, result] { result->settle(cell->outcome()); });
@@ -109,7 +114,9 @@ CellPtr settle_later(const PortPtr& port, RemoteElement& element, Want want) {
   const PlanPtr plan = std::move(element.plan);
   CellPtr cell = std::move(element.cell);
   Payload bytes = std::exchange(element.bytes, {});
-  if (plan) return cell ? submit_after(port, cell, plan, want) : port->submit(plan, std::move(bytes), want);
+  const Shared<NodeLife> gather = std::move(element.waits_for);
+  if (plan && cell) return submit_after(port, cell, plan, want, gather);
+  if (plan) return waiting_out(port, port->submit(plan, std::move(bytes), want), want, gather);
   if (!cell) return std::make_shared<Cell>(outcome_of(std::move(bytes)));
   return want == Want::kHere ? all_here(port, cell, element.ticket.size()) : cell;
 }
@@ -163,6 +170,7 @@ void RemoteMapNode::add_stage(RemoteElement& element) {
   if (keeps_inputs_.load(std::memory_order_relaxed)) element.input = input_of(element);
   if (element.plan && !belongs_to(*element.plan)) element.cell = settle_later(port_, element, Want::kAnywhere);
   element.plan = extended(element.plan);
+  if (Shared<NodeLife> gather = waiting_gather()) element.waits_for = std::move(gather);
 }
 
 void RemoteMapNode::receive(RemoteElement element, Delivery& delivery) {

@@ -10,6 +10,7 @@
 
 #include "client/streams/loose_end.hpp"
 #include "client/streams/ordered_queue.hpp"
+#include "client/streams/outage_waits.hpp"
 #include "client/streams/outages.hpp"
 #include "client/streams/remote_rows.hpp"
 #include "client/streams/room.hpp"
@@ -26,7 +27,9 @@
 namespace penstock::detail {
 
 // Adds its stage to the element's plan.
-class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElement>, public Offload {
+class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElement>,
+                      public Offload,
+                      public WaitsOutOutages {
  public:
   RemoteMapNode(NodeContext context, const char* kind, NodeFacts facts, PortPtr port, Stage stage, TaskOptions options)
       : Operator(std::move(context), Stateless{kind}, keeping_runs(facts)),

@@ -86,6 +86,7 @@ NodeSequence& NodeBase::need_sequence() {
 void NodeBase::start() {}
 void NodeBase::dismantle() {}
 const char* NodeBase::why_no_retry() const { return nullptr; }
+bool NodeBase::waits_out_upstream() { return false; }
 std::vector<NodePtr> NodeBase::hidden_nodes() { return {}; }
 void NodeBase::wants_elements() {}
 NodeBase::Holdup NodeBase::holdup() const { return {}; }

@@ -7,7 +7,7 @@ penstock_test(client_test LABEL integration BUSY SHARDS 3 COST 40
     outage_test.cpp random_pipelines_test.cpp runs_test.cpp distributed_batches_test.cpp worker_objects_test.cpp
     distributed_time_test.cpp independent_futures_test.cpp keyed_runs_test.cpp whole_values_test.cpp
     ends_test.cpp generator_test.cpp transform_reduce_test.cpp
-    dependent_futures_test.cpp own_processes_test.cpp task_causes_test.cpp verify_test.cpp
+    dependent_futures_test.cpp own_processes_test.cpp task_causes_test.cpp verify_test.cpp wait_out_test.cpp
     waiting_reader_test.cpp
   LIBRARIES penstock::penstock penstock_scheduler penstock_worker)
 

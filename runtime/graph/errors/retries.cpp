@@ -30,7 +30,8 @@ void NodeBase::set_retry(ErrorPolicy::Retry retry) {
   const char* wrong = as_source() != nullptr
                           ? "is a source, which has no element to retry: set retry() on the node that fails"
                           : why_no_retry();
-  if (retries && wrong != nullptr) throw Error("on_error(): '" + name() + "' " + wrong);
+  if (retries && wrong != nullptr && (retry.times > 0 || !waits_out_upstream()))
+    throw Error("on_error(): '" + name() + "' " + wrong);
   // A pause needs a timer, and so a loop. The node cannot change in that way after persist().
   if (retry.pause > Duration::zero() || waits_out) {
     check_not_persisted(*this);

@@ -132,7 +132,8 @@ class ErrorPolicy {
   // - longest_pause: the pause begins at 100 ms, and doubles up to this time. Default: 10 s.
   //
   // The elements wait as they do for retry(), and the log tells about the outage once a minute. After Ctrl-C or SIGTERM in
-  // run(), the outage is raised instead. A reached limit and a lack of memory are not retried.
+  // run(), the outage is raised instead. A reached limit and a lack of memory are not retried. On a gather(), it covers the
+  // functions of map(), filter(), starmap() and map_batches() on the workers, but not those that have a state.
   static ErrorPolicy wait_out(ErrorPolicy other = raise(), Interval longest_pause = std::chrono::seconds{10});
 
   // How the node handles an element that failed after its last retry.

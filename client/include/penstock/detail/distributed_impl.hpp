@@ -296,6 +296,7 @@ class PassingGather : public Operator<PassingGather<T>, T, T> {
     this->push_down(std::forward<U>(value), delivery);
   }
   const char* why_no_retry() const override { return Gather::kWhyNoRetry; }
+  bool waits_out_upstream() override { return true; }  // the hidden nodes get the policy too
   std::vector<NodePtr> hidden_nodes() override { return local_nodes_before(*this); }
 };
 

@@ -93,6 +93,7 @@ class Gather : public InOrder, public Offload {
   static constexpr const char* kWhyNoRetry =
       "has only the results and cannot run tasks again: use with({.retries = n}) directly after the map that fails";
   const char* why_no_retry() const override { return kWhyNoRetry; }
+  bool waits_out_upstream() override;
   std::vector<NodePtr> hidden_nodes() override;
   // Whether it feeds local nodes of a distributed stream, so that the program has not asked for it.
   bool is_inner() const { return is_inner_; }

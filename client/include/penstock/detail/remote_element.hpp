@@ -7,6 +7,7 @@
 
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/codec/payload.hpp"
+#include "penstock/detail/graph/node_life.hpp"
 #include "penstock/detail/graph/passing.hpp"
 #include "penstock/detail/state/stored_type.hpp"
 #include "penstock/detail/task_port.hpp"
@@ -25,6 +26,8 @@ struct RemoteElement {
   PlanPtr plan;   // stages that still have to run; null if there are none
   // The value as it has left scatter(). It is kept only for snapshots that may overtake the element.
   CellPtr input = nullptr;
+  // The gather() whose policy wait_out() applies to `plan`. It is usually null.
+  Shared<NodeLife> waits_for = {};
 };
 
 // Not retriable here, because the value is elsewhere. TaskOptions::retries runs tasks again.

@@ -72,6 +72,8 @@ class NodeBase {
   // Returns null if ErrorPolicy::retry() is possible. Otherwise returns the reason, which follows the node's name in
   // the error.
   virtual const char* why_no_retry() const;
+  // For a node that cannot retry: lets the functions before it wait out their outages. Returns false if it has none.
+  virtual bool waits_out_upstream();
 
   // Nodes whose errors belong to this one. on_error() sets their policy too.
   virtual std::vector<NodePtr> hidden_nodes();
