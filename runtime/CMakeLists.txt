@@ -43,6 +43,7 @@ penstock_public_library(penstock_runtime
   codec/class_registry.cpp
   codec/container_settings.cpp
   codec/copied_text.cpp
+  codec/decimal_units.cpp
   codec/decoder.cpp
   codec/exception_codec.cpp
   codec/payload.cpp

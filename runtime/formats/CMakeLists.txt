@@ -49,6 +49,8 @@ penstock_public_library(penstock_formats
   json/from_jsonl.cpp
   json/keys.cpp
   json/mending.cpp
+  json/number_texts.cpp
+  json/parts.cpp
   json/private_simdjson.cpp
   json/invalid_texts.cpp
   json/reader.cpp

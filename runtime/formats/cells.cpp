@@ -76,7 +76,7 @@ Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spe
 
 Refusal read_lone_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling) {
   // No other cell can show the decimal mark, so a floating-point number is assumed to have a point.
-  DialectEvidence evidence{.assumed = shape.kind == Shape::Kind::kFloat ? DialectEvidence::kPoint : 0};
+  DialectEvidence evidence{.assumed = has_fractions(shape) ? DialectEvidence::kPoint : 0};
   return read_cell(text, shape, to, spelling, evidence);
 }
 

@@ -134,8 +134,9 @@ Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Dia
 
 // Stores the number in a member. An integer is computed exactly, because a double would lose digits.
 Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
-  if (shape.kind == Shape::Kind::kFloat) {
+  if (shape.kind == Shape::Kind::kFloat || shape.kind == Shape::Kind::kDecimal) {
     const std::string text = (number.is_negative ? "-" : "") + number.digits + "e" + std::to_string(number.exponent);
+    if (shape.kind == Shape::Kind::kDecimal) return store_units(text, shape, to);
     double value = 0;
     fast_float::from_chars(text.data(), text.data() + text.size(), value);
     return std::isinf(value) ? kOutOfRange : store_real(value, shape, to);
@@ -153,14 +154,10 @@ Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
   return store_integer(number.is_negative ? -value : value, shape, to);
 }
 
-// Reads the usual case: a text without a mark, or with a point that is certain to be the decimal mark, because of the
+// Accepts the usual case of a valid number: a text without a mark, or with a point that is certain to be the decimal mark, because of the
 // option, `evidence.assumed` or the text itself. Returns false for other texts. Without the option, a text such as 7.5
 // adds kPoint to `evidence.shown`.
-template <class Real>
-bool read_plain_real(std::string_view text, void* to, char decimal, DialectEvidence& evidence) {
-  Real value = 0;
-  const auto [end, error] = fast_float::from_chars(text.begin(), text.end(), value);
-  if (end != text.end() || error != std::errc() || (std::isinf(value) && is_digit(text.back()))) return false;
+bool has_certain_point(std::string_view text, char decimal, DialectEvidence& evidence) {
   const bool knows_point = decimal == '.' || (decimal == '\0' && (evidence.assumed & DialectEvidence::kPoint) != 0);
   if (!knows_point && text.find('.') != std::string_view::npos &&
       (decimal != '\0' || is_ambiguous_number(text) || text.find_first_of("eE+") != std::string_view::npos))
@@ -170,6 +167,15 @@ bool read_plain_real(std::string_view text, void* to, char decimal, DialectEvide
       !is_ambiguous_number(text.substr(text.starts_with('+') ? 1 : 0))) {
     evidence.shown |= DialectEvidence::kPoint;
   }
+  return true;
+}
+
+template <class Real>
+bool read_plain_real(std::string_view text, void* to, char decimal, DialectEvidence& evidence) {
+  Real value = 0;
+  const auto [end, error] = fast_float::from_chars(text.begin(), text.end(), value);
+  if (end != text.end() || error != std::errc() || (std::isinf(value) && is_digit(text.back()))) return false;
+  if (!has_certain_point(text, decimal, evidence)) return false;
   std::memcpy(to, &value, sizeof value);
   return true;
 }
@@ -239,7 +245,39 @@ char* write_short_real(double value, char* to) {
   return to;
 }
 
+// Returns the digits of a number without its exponent, and without zeros at both ends.
+std::string significant_digits(std::string_view number) {
+  std::string digits;
+  for (const char c : number.substr(0, number.find('e'))) {
+    if (c >= (digits.empty() ? '1' : '0') && c <= '9') digits += c;
+  }
+  digits.erase(digits.find_last_not_of('0') + 1);
+  return digits;
+}
+
 }  // namespace
+
+bool has_digits_of(std::string_view text, const Shape& shape, const void* value) {
+  std::array<char, 32> printed{};
+  const auto print = [&](auto real) {
+    std::to_chars(printed.data(), &printed.back(), real, std::chars_format::scientific);
+  };
+  if (shape.size == sizeof(float)) {
+    print(*static_cast<const float*>(value));
+  } else {
+    print(*static_cast<const double*>(value));
+  }
+  return significant_digits(printed.data()) == significant_digits(text);
+}
+
+bool fits_float(double number) {
+  std::array<char, 32> text{};
+  const char* const end =
+      std::to_chars(text.begin(), text.end(), static_cast<float>(number), std::chars_format::scientific).ptr;
+  double printed = 0;
+  std::from_chars(text.data(), end, printed);
+  return printed == number || std::isnan(number);
+}
 
 bool is_ambiguous_number(std::string_view text) {
   if (text.starts_with('-')) text.remove_prefix(1);
@@ -251,8 +289,12 @@ bool is_ambiguous_number(std::string_view text) {
 Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
                     DialectEvidence& evidence) {
   const char decimal = spelling.decimal;
-  const bool is_fraction = shape.kind == Shape::Kind::kFloat;
-  if (is_fraction) {
+  const bool is_fraction = has_fractions(shape);
+  if (shape.kind == Shape::Kind::kDecimal) {
+    if (is_fraction && text.find_first_of("eE") == std::string_view::npos && store_units(text, shape, to) == nullptr &&
+        has_certain_point(text, decimal, evidence))
+      return nullptr;
+  } else if (is_fraction) {
     if ((shape.size == sizeof(double) ? read_plain_real<double> : read_plain_real<float>)(text, to, decimal, evidence))
       return nullptr;
   } else {
@@ -265,7 +307,8 @@ Refusal read_number(std::string_view text, const Shape& shape, void* to, const S
   std::string bare(text);
   if (!drop_unit(bare, spelling, learned)) return kOtherCurrency;
   Refusal refusal = parse_decimal(bare, decimal, is_fraction, learned, number);
-  if (refusal == nullptr && !is_fraction && spelling.may_be_rounded && seems_rounded(number)) return kRoundedInteger;
+  if (refusal == nullptr && shape.kind != Shape::Kind::kFloat && spelling.may_be_rounded && seems_rounded(number))
+    return kRoundedInteger;
   if (refusal == nullptr) refusal = store_decimal(std::move(number), shape, to);
 
   if (refusal == nullptr || refusal == kAmbiguousNumber) evidence = learned;
@@ -278,6 +321,9 @@ Refusal read_number(std::string_view text, const Shape& shape, void* to, const S
 // Penstock runs only on little-endian machines, so the first bytes of a number are its low ones.
 Refusal store_integer(WideInteger value, const Shape& shape, void* to) {
   if (shape.kind == Shape::Kind::kFloat) return store_real(static_cast<double>(value), shape, to);
+  if (shape.kind == Shape::Kind::kDecimal) {
+    if (!fits_decimal(value) || !fits_decimal(value *= power_of_ten(static_cast<int>(shape.count)))) return kOutOfRange;
+  }
   const WideInteger all = WideInteger{1} << (8 * shape.size);
   const WideInteger least = shape.kind == Shape::Kind::kUnsigned ? 0 : -all / 2;
   if (value < least || value >= least + all) return kOutOfRange;
@@ -291,6 +337,10 @@ Refusal store_integer(WideInteger value, const Shape& shape, void* to) {
 
 Refusal store_real(double value, const Shape& shape, void* to) {
   constexpr double kLargestExact = 9007199254740992.0;  // 2^53; a larger double may have lost digits
+  if (shape.kind == Shape::Kind::kDecimal) {
+    std::array<char, 32> text{};  // It gets the shortest digits that stand for the double.
+    return store_units({text.data(), std::to_chars(text.begin(), text.end(), value).ptr}, shape, to);
+  }
   if (shape.kind != Shape::Kind::kFloat) {
     if (value != std::trunc(value)) return kNotWhole;
     return std::abs(value) <= kLargestExact ? store_integer(static_cast<WideInteger>(value), shape, to) : kOutOfRange;
@@ -323,6 +373,8 @@ double load_real(const Shape& shape, const void* from) {
 // Writes the fewest digits that read back as the same value. Everyday numbers such as 300000 and 0.0001 have no
 // exponent. Large reals get one, because readers of JSON would take them for integers that do not fit.
 void write_number(const Shape& shape, const void* from, std::string& out) {
+  if (shape.kind == Shape::Kind::kDecimal)
+    return write_units(*static_cast<const std::int64_t*>(from), static_cast<int>(shape.count), out);
   std::array<char, 48> text{};
   char* const first = text.data();
   char* const last = first + text.size();

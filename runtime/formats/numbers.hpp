@@ -12,13 +12,11 @@
 
 namespace penstock::detail {
 
-__extension__ using WideInteger = __int128;
-
 inline constexpr char kNoNumber[] = "is not a number";
 inline constexpr char kNotWhole[] = "is not a whole number";
 inline constexpr char kOutOfRange[] = "is out of the range of its member";
 
-// These two functions take shapes of the kinds kSigned, kUnsigned and kFloat. `spelling` has the user's options.
+// These two functions take shapes of the kinds kSigned, kUnsigned, kFloat and kDecimal. `spelling` has the user's options.
 //
 // A text such as 1,234 is *ambiguous*: its comma may be the decimal mark, or may separate thousands. Other cells can
 // settle that, as 7,5 does. `evidence` has such facts about the column, in two sets of bits. read_number() adds what
@@ -34,6 +32,20 @@ Refusal store_integer(WideInteger value, const Shape& shape, void* to);
 Refusal store_real(double value, const Shape& shape, void* to);
 WideInteger load_integer(const Shape& shape, const void* from);
 double load_real(const Shape& shape, const void* from);
+
+// Stores a plain number such as "-12.5" in a Decimal.
+inline Refusal store_units(std::string_view text, const Shape& shape, void* to) {
+  return read_units(text, static_cast<int>(shape.count), *static_cast<std::int64_t*>(to));
+}
+
+// Whether the member can have digits after the decimal mark.
+inline bool has_fractions(const Shape& shape) {
+  return shape.kind == Shape::Kind::kFloat || (shape.kind == Shape::Kind::kDecimal && shape.count > 0);
+}
+// Returns whether the number is still printed as the same number after a conversion to float, as 0.1 is.
+bool fits_float(double number);
+// Returns whether the member, a float or a double, is printed as the same number as the text.
+bool has_digits_of(std::string_view text, const Shape& shape, const void* value);
 
 // Whether the text is like 1.234 or -12,345, which another country reads as a different number.
 bool is_ambiguous_number(std::string_view text);

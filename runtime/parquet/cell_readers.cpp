@@ -41,7 +41,9 @@ bool is_integer_member(const Shape& shape) {
   return shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
 }
 
-bool is_number_member(const Shape& shape) { return is_integer_member(shape) || shape.kind == Shape::Kind::kFloat; }
+bool is_number_member(const Shape& shape) {
+  return is_integer_member(shape) || shape.kind == Shape::Kind::kFloat || shape.kind == Shape::Kind::kDecimal;
+}
 
 bool is_time_member(const Shape& shape) { return shape.kind == Shape::Kind::kTime || shape.kind == Shape::Kind::kDate; }
 
@@ -137,16 +139,6 @@ class RealTextReader final : public RealCellReader<T> {
   }
 };
 
-// Returns the digits of a number without its exponent, and without zeros at both ends.
-std::string significant_digits(std::string_view number) {
-  std::string digits;
-  for (const char c : number.substr(0, number.find('e'))) {
-    if (c >= (digits.empty() ? '1' : '0') && c <= '9') digits += c;
-  }
-  digits.erase(digits.find_last_not_of('0') + 1);
-  return digits;
-}
-
 // Reads decimals into numbers or strings. A double is computed directly if that is exact enough, and all other values
 // pass through their text.
 class DecimalCellReader final : public FixedWidthReader {
@@ -165,15 +157,26 @@ class DecimalCellReader final : public FixedWidthReader {
   static constexpr std::int64_t kSixteenDigits = 1'000'000'000'000'000;
 
   std::size_t read_values(std::int64_t index, RecordSpan members) override {
+    if (shape->kind == Shape::Kind::kDecimal && std::cmp_equal(shape->count, scale_)) {
+      return convert_any_width<std::int64_t>(index, members, [](auto value, std::int64_t& units) {
+        units = static_cast<std::int64_t>(value);
+        return fits_decimal(value);
+      });
+    }
     if (shape->kind != Shape::Kind::kFloat || shape->size != sizeof(double) || scale_ > kLargestExactScale) return 0;
     const auto divide = [divisor = divisor_](auto value, double& result) {
       const auto narrow = static_cast<std::int64_t>(value);
       result = static_cast<double>(narrow) / divisor;
       return narrow == value && narrow > -kSixteenDigits && narrow < kSixteenDigits;
     };
-    if (width_ == sizeof(std::int32_t)) return convert_each<std::int32_t, double>(index, members, divide);
-    if (width_ == sizeof(std::int64_t)) return convert_each<std::int64_t, double>(index, members, divide);
-    return width_ == sizeof(WideInteger) ? convert_each<WideInteger, double>(index, members, divide) : 0;
+    return convert_any_width<double>(index, members, divide);
+  }
+
+  template <class To, class Convert>
+  std::size_t convert_any_width(std::int64_t index, RecordSpan members, const Convert& convert) {
+    if (width_ == sizeof(std::int32_t)) return convert_each<std::int32_t, To>(index, members, convert);
+    if (width_ == sizeof(std::int64_t)) return convert_each<std::int64_t, To>(index, members, convert);
+    return width_ == sizeof(WideInteger) ? convert_each<WideInteger, To>(index, members, convert) : 0;
   }
 
   void read_value(std::int64_t index, void* to) override {
@@ -204,9 +207,7 @@ class DecimalCellReader final : public FixedWidthReader {
   void read_real(const std::string& text, void* to) const {
     Real& value = *static_cast<Real*>(to);
     if (absl::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc()) refuse(text, kOutOfRange);
-    std::array<char, 32> printed{};
-    std::to_chars(printed.data(), &printed.back(), value, std::chars_format::scientific);
-    if (!may_round && significant_digits(printed.data()) != significant_digits(text)) refuse(text, kWouldBeRounded);
+    if (!may_round && !has_digits_of(text, *shape, to)) refuse(text, kWouldBeRounded);
   }
 
   const int width_;
@@ -338,7 +339,7 @@ CellReader real_reader(const Shape& shape, const Spelling& spelling) {
   if (shape.kind == Shape::Kind::kString) return std::make_unique<RealTextReader<T>>();
   const bool is_real = shape.kind == Shape::Kind::kFloat;
   if (is_real && shape.size == sizeof(T)) return std::make_unique<CopyingReader<sizeof(T)>>();
-  const bool fits = is_real || is_integer_member(shape) || takes_numbers(shape, spelling);
+  const bool fits = is_number_member(shape) || takes_numbers(shape, spelling);
   return fits ? std::make_unique<RealCellReader<T>>() : nullptr;
 }
 

@@ -34,6 +34,8 @@ std::shared_ptr<arrow::DataType> arrow_type(const RowLayout& layout, const arrow
       return arrow::boolean();
     case Type::kNumber:
       return arrow_number(*layout.shape);
+    case Type::kDecimal:
+      return arrow::decimal128(kDecimalDigits, static_cast<std::int32_t>(layout.shape->count));
     case Type::kDate:
       return arrow::date32();
     case Type::kTimestamp:

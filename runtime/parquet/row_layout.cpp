@@ -54,6 +54,10 @@ RowLayout lay_out(const Shape& whole, const std::string& name, const std::string
       layout.type = shape.kind == Is::kBool ? Type::kBool : Type::kNumber;
       layout.width = shape.size;
       break;
+    case Is::kDecimal:
+      layout.type = Type::kDecimal;
+      layout.width = sizeof(WideInteger);
+      break;
     case Is::kTime:
     case Is::kDate:
       lay_out_time(layout);
@@ -128,6 +132,10 @@ class RowBytes {
       case Type::kBool:
       case Type::kNumber:
         return put(value, layout.width);
+      case Type::kDecimal: {
+        const WideInteger units = *static_cast<const std::int64_t*>(value);
+        return put(&units, sizeof units);
+      }
       case Type::kDate:
       case Type::kTimestamp:
         return add_time(layout, value);
@@ -232,6 +240,8 @@ std::string RowLayout::signature() const {
     case Type::kNumber:
       text += shape->kind == Shape::Kind::kFloat ? 'f' : shape->kind == Shape::Kind::kSigned ? 'i' : 'u';
       return text + std::to_string(8 * width) + (shape->unit != 0 ? "*" + std::to_string(shape->unit) + "ns" : "");
+    case Type::kDecimal:
+      return text + "decimal" + std::to_string(shape->count);
     case Type::kDate:
       return text + "date";
     case Type::kTimestamp:

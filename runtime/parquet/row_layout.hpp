@@ -22,7 +22,7 @@ struct RowLayout {
   // Arrow counts the bytes and items of a column with 32 bits.
   static constexpr std::size_t kMostRowBytes = std::size_t{256} << 20;
 
-  enum class Type : std::uint8_t { kBool, kNumber, kDate, kTimestamp, kText, kList, kMap, kStruct };
+  enum class Type : std::uint8_t { kBool, kNumber, kDecimal, kDate, kTimestamp, kText, kList, kMap, kStruct };
 
   // Returns the layout of a row. Throws Error if Parquet has no such type.
   static RowLayout of(const Shape& row);

@@ -40,6 +40,7 @@ penstock_test(event_time_test LABEL unit
           event_time/partition_times_test.cpp event_time/totals_test.cpp
   LIBRARIES penstock_runtime)
 
+
 penstock_test(keys_test LABEL unit SOURCES keys/hints_test.cpp keys/join_keys_test.cpp keys/key_types_test.cpp keys/literal_keys_test.cpp keys/missing_values_test.cpp
               LIBRARIES penstock_runtime)
 
@@ -53,7 +54,7 @@ if(TARGET penstock::formats)
   penstock_test(formats_test LABEL unit
     SOURCES formats/dead_letter_file_test.cpp formats/files_test.cpp formats/folder_test.cpp formats/from_csv_test.cpp formats/json_test.cpp
             formats/folder_columns_test.cpp formats/ordinary_csv_test.cpp formats/ordinary_json_test.cpp formats/spellings_test.cpp formats/to_csv_test.cpp
-            formats/batches_test.cpp formats/cut_windows_test.cpp
+            formats/batches_test.cpp formats/cut_windows_test.cpp formats/decimals_test.cpp
     LIBRARIES penstock::formats ${penstock_both_storages})
 endif()
 

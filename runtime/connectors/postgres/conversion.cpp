@@ -97,6 +97,10 @@ class ConversionPlanner {
     require(is_number(type) || is_any(type, {Family::kBool, Family::kBits}) ||
             (writes_ && type.family == Family::kMoney));
     const bool is_real = shape.kind == Is::kFloat;
+    if (shape.kind == Is::kDecimal && writes_) {
+      require(is_any(type, {Family::kNumeric, Family::kMoney}) || (type.family == Family::kInteger && shape.count == 0),
+              ", which is exact and needs numeric");
+    }
     if (type.family == Family::kMoney) {
       // The decimal mark and the digits of money depend on the server's locale.
       const Result sample =
@@ -131,7 +135,8 @@ class ConversionPlanner {
   // Plans a column of an enum type, by parsing each of its labels as a value of the member. A value is then written as
   // the label that would be read as this value.
   void plan_labels(const detail::Shape& shape, const ColumnType& type, Conversion& to) const {
-    require(!writes_ || (shape.kind != Is::kFloat && shape.kind != Is::kTime && shape.kind != Is::kDate));
+    require(!writes_ || (shape.kind != Is::kFloat && shape.kind != Is::kDecimal && shape.kind != Is::kTime &&
+                         shape.kind != Is::kDate));
     for (const std::string& label : type.names) {
       std::int64_t value = 0;  // has room for each of these kinds
       if (detail::read_lone_cell(label, shape, &value, {}) != nullptr) continue;

@@ -13,6 +13,7 @@
 #include "runtime/connectors/postgres/conversion.hpp"
 #include "runtime/connectors/postgres/time_text.hpp"
 #include "runtime/formats/cells.hpp"
+#include "runtime/formats/json/parts.hpp"
 #include "runtime/formats/names.hpp"
 
 namespace penstock::postgres {
@@ -32,32 +33,6 @@ std::string read_bytea(std::string_view text) {
     bytes += static_cast<char>(byte);
   }
   return bytes;
-}
-
-// Returns the values in a JSON array or object that the server has made.
-std::vector<std::string_view> parts_of_json(std::string_view json) {
-  std::vector<std::string_view> parts;
-  std::size_t begin = 1;
-  int depth = 0;
-  bool is_in_string = false;
-  for (std::size_t i = 1; i < json.size(); ++i) {
-    const char c = json[i];
-    if (c == '"') {
-      is_in_string = !is_in_string;
-    } else if (is_in_string) {
-      if (c == '\\') ++i;
-    } else if (depth == 0 && (c == ',' || c == ':' || i + 1 == json.size())) {
-      // A part ends here. A part before a colon is the name of an attribute, and is skipped.
-      begin = json.find_first_not_of(" \t\r\n", begin);
-      if (c != ':' && begin < i) parts.push_back(json.substr(begin, i - begin));
-      begin = i + 1;
-    } else if (c == '[' || c == '{') {
-      ++depth;
-    } else if (c == ']' || c == '}') {
-      --depth;
-    }
-  }
-  return parts;
 }
 
 // Reads a single value with the parser for the cells of CSV files.
@@ -82,7 +57,7 @@ Refusal read_as_number(const Conversion& how, const Shape& shape, std::string_vi
   double number = detail::load_real(shape, value);
   if (shape.size == sizeof(float)) {
     std::from_chars(text.begin(), text.end(), number);
-    if (!fits_float(number)) how.rounding->log();
+    if (!detail::fits_float(number)) how.rounding->log();
   } else if (how.family != ColumnType::Family::kDouble && std::isfinite(number) &&
              std::abs(number) >= kFirstInexactDouble) {
     long double precise = 0;
@@ -128,7 +103,7 @@ void read_from_json(const Conversion& how, std::string_view json, void* value);
 
 Refusal read_as_array(const Conversion& item, const Shape& shape, std::string_view json, char* value) {
   if (!json.starts_with('[')) return "is not an array";
-  const std::vector<std::string_view> parts = parts_of_json(json);
+  const std::vector<std::string_view> parts = detail::parts_of_json(json).values;
   // A std::array has a fixed number of items. Any other list is filled item by item.
   if (shape.kind == Shape::Kind::kArray) {
     if (std::ssize(parts) != shape.count) return "has another number of items than its member";
@@ -142,7 +117,7 @@ Refusal read_as_array(const Conversion& item, const Shape& shape, std::string_vi
 }
 
 Refusal read_as_composite(const Conversion& how, std::string_view json, char* value) {
-  const std::vector<std::string_view> parts = parts_of_json(json);
+  const std::vector<std::string_view> parts = detail::parts_of_json(json).values;
   if (!json.starts_with('{') || parts.size() != how.parts.size()) return "does not have the attributes of its type";
   for (std::size_t i = 0; i < parts.size(); ++i) {
     if (how.parts[i].shape != nullptr) read_from_json(how.parts[i], parts[i], value + how.parts[i].offset);

@@ -110,14 +110,18 @@ class ValueWriter {
   // Returns whether a column of type real or double precision would round the value.
   static bool exceeds_float(Family family, const detail::Shape& shape, const void* value) {
     if (family != Family::kReal && family != Family::kDouble) return false;
-    if (shape.kind == Is::kFloat) return shape.size > sizeof(float) && !fits_float(detail::load_real(shape, value));
+    if (shape.kind == Is::kFloat)
+      return shape.size > sizeof(float) && !detail::fits_float(detail::load_real(shape, value));
     const auto number = static_cast<double>(detail::load_integer(shape, value));
-    return family == Family::kReal ? !fits_float(number) : std::abs(number) >= kFirstInexactDouble;
+    return family == Family::kReal ? !detail::fits_float(number) : std::abs(number) >= kFirstInexactDouble;
   }
 
   void write_number(const Conversion& how, const detail::Shape& shape, const void* value) {
     const std::size_t begin = out_.size();
     write_without_exponent(shape, value);
+    if (shape.kind == Is::kDecimal && how.scale && exceeds_scale(std::string_view(out_).substr(begin), *how.scale))
+      refuse("the value " + out_.substr(begin) +
+             ", which its column would round. Give the column more places, or round() the value");
     if (!how.rounding->is_logged() && (how.scale ? exceeds_scale(std::string_view(out_).substr(begin), *how.scale)
                                                  : exceeds_float(how.family, shape, value)))
       how.rounding->log();

@@ -2,10 +2,6 @@
 // without a column or with several. It also has the helpers that reading and writing values share.
 #include "runtime/connectors/postgres/values.hpp"
 
-#include <array>
-#include <charconv>
-#include <cmath>
-
 #include "penstock/error.hpp"
 #include "runtime/formats/column_binding.hpp"
 #include "runtime/formats/names.hpp"
@@ -31,15 +27,6 @@ std::vector<Field> match_columns(const detail::Shape& row, std::span<const std::
 
 const detail::Shape& plain_shape(const detail::Shape& shape) {
   return shape.kind == detail::Shape::Kind::kOptional ? plain_shape(shape.item()) : shape;
-}
-
-bool fits_float(double number) {
-  std::array<char, 32> text{};
-  const char* const end =
-      std::to_chars(text.begin(), text.end(), static_cast<float>(number), std::chars_format::scientific).ptr;
-  double printed = 0;
-  std::from_chars(text.data(), end, printed);
-  return printed == number || std::isnan(number);
 }
 
 }  // namespace penstock::postgres

@@ -39,8 +39,6 @@ inline bool is_cell(const detail::Shape& shape) { return shape.kind < detail::Sh
 
 // From this number on, a double cannot tell neighbouring integers apart.
 inline constexpr double kFirstInexactDouble = 0x1p53;
-// Returns whether the number is still printed as the same number after a conversion to float, as 0.1 is.
-bool fits_float(double number);
 
 // Appends the text of the field's member in `row` to `out`. Returns false for NULL. Throws Error for a value that
 // PostgreSQL cannot store.

@@ -170,7 +170,7 @@ std::optional<CsvColumns::Mistake> CsvColumns::read(const CsvRow& row, void* rec
 
 CsvColumns::Mistake CsvColumns::mistake_of(const Bound& bound, const CsvCell& cell, Refusal why) {
   const std::string text = cell.text.empty() ? "the cell" : quoted_start(cell.plain(dialect_, scratch_));
-  const bool is_real = bound.shape->kind == Shape::Kind::kFloat;
+  const bool is_real = has_fractions(*bound.shape);
   return {.column = names_[bound.column],
           .why = text + " " + why + advice_for(cell.text, why, bound.optional != nullptr),
           .is_ambiguous = is_ambiguity(why),
@@ -281,7 +281,7 @@ void CsvColumns::reconsider() {
   ++changes_;
   const FileEvidence file{shown_in_file(), dialect_.separator, expects_points_};
   for (Bound& bound : bound_) {
-    bound.evidence.assumed = assumed_evidence(bound.evidence.shown, bound.shape->kind != Shape::Kind::kFloat, file);
+    bound.evidence.assumed = assumed_evidence(bound.evidence.shown, !has_fractions(*bound.shape), file);
   }
 }
 

@@ -146,7 +146,7 @@ class CsvWriter {
     if (is_text(shape)) return write_string(text, is_optional, line);
     const bool is_integer = shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
     if (options_.keep_text && is_integer && !is_plain_number(text)) return write_formula(text, line);
-    if (shape.kind == Shape::Kind::kFloat) {
+    if (has_fractions(shape)) {
       // 1.234 could be read as a thousand here, but 1.2340 cannot.
       if (!implies_points() && is_ambiguous_number(text)) text += '0';
       std::ranges::replace(text, '.', options_.decimal);

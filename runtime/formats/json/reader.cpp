@@ -17,6 +17,7 @@
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/column_binding.hpp"
 #include "runtime/formats/json/mending.hpp"
+#include "runtime/formats/json/number_texts.hpp"
 #include "runtime/formats/json/private_simdjson.hpp"
 #include "runtime/formats/numbers.hpp"
 #include "runtime/formats/plain_values.hpp"
@@ -62,7 +63,8 @@ struct JsonRoot {
 class ValueReader {
  public:
   // `has_nan` says that mend_json() has replaced NaN or an infinity with a marked string.
-  ValueReader(const Spelling& spelling, bool has_nan) : spelling_(spelling), has_nan_(has_nan) {}
+  ValueReader(const Spelling& spelling, bool has_nan, NumberTexts& numbers)
+      : spelling_(spelling), has_nan_(has_nan), numbers_(numbers) {}
 
   // Reads the outermost value. If `missing` is not null, it learns which members were found and which keys were unused.
   void read_root(dom::element value, const Shape& shape, void* to, const JsonRoot& root, MissingKeys* missing) const {
@@ -137,7 +139,8 @@ class ValueReader {
 
   Refusal read_scalar(dom::element value, const Shape& shape, void* to) const {
     using Is = Shape::Kind;
-    const bool is_number = shape.kind == Is::kSigned || shape.kind == Is::kUnsigned || shape.kind == Is::kFloat;
+    const bool is_number = shape.kind == Is::kSigned || shape.kind == Is::kUnsigned || shape.kind == Is::kFloat ||
+                           shape.kind == Is::kDecimal;
     const bool is_time = shape.kind == Is::kTime || shape.kind == Is::kDate;
     switch (value.type()) {
       case dom::element_type::STRING:
@@ -149,6 +152,10 @@ class ValueReader {
         return is_number ? store_integer(value.get_uint64().value_unsafe(), shape, to)
                          : read_digits(value.get_uint64().value_unsafe(), shape, to);
       case dom::element_type::DOUBLE:
+        if (const auto digits = shape.kind == Is::kDecimal ? numbers_.unless_exact(value) : std::nullopt) {
+          if (const Refusal why = store_units(*digits, shape, to)) throw Mismatch{quoted_start(*digits) + " " + why};
+          return nullptr;
+        }
         if (is_number) return store_real(value.get_double().value_unsafe(), shape, to);
         if (is_time) return read_digits(value.get_double().value_unsafe(), shape, to, std::chars_format::fixed);
         break;
@@ -214,7 +221,7 @@ class ValueReader {
 
   // Returns a reader with the options that the user has given for this member.
   ValueReader reader_of(std::size_t member, const JsonRoot* root) const {
-    return {root != nullptr ? root->keys.spelling(member) : spelling_, has_nan_};
+    return {root != nullptr ? root->keys.spelling(member) : spelling_, has_nan_, numbers_};
   }
 
   // Fills the members from the keys with exactly their names, then from keys with similar names, and then from folders.
@@ -314,6 +321,7 @@ class ValueReader {
 
   const Spelling& spelling_;
   const bool has_nan_;
+  NumberTexts& numbers_;
 };
 
 // Returns the id of the schema if the message has the prefix of Kafka's schema registries: a zero byte, and the id in
@@ -331,7 +339,8 @@ std::string why_invalid(simdjson::error_code error, const JsonReader::Text& text
   const bool is_line = text.line > 0;
   if (const auto schema = is_line ? std::nullopt : schema_id_of(text.json)) {
     return "it has the framing of a schema registry: a zero byte, and the id of the schema " + std::to_string(*schema) +
-           ". If JSON follows, skip these five bytes with substr(5). Avro and Protobuf need a decoder of their own";
+           ". If JSON follows, skip these five bytes with substr(5). For Avro and Protobuf, use parse_avro() or "
+           "parse_protobuf() of penstock/schemas.hpp";
   }
   if (error == simdjson::UTF8_ERROR)
     return is_line ? "it is not UTF-8. Set the option encoding, such as \"latin1\"" : "it is not UTF-8";
@@ -368,8 +377,9 @@ void JsonReader::read(const Text& text, const Shape& shape, void* to, const Json
     throw text.origin.error(text.line, text.json, "",
                             "it is an array, but JSON Lines has one object on each line. `jq -c .[]` converts it");
   }
+  NumberTexts numbers(text.json, root);
   try {
-    ValueReader(keys.usual(), has_nan).read_root(root, shape, to, {keys, text}, missing);
+    ValueReader(keys.usual(), has_nan, numbers).read_root(root, shape, to, {keys, text}, missing);
   } catch (const Mismatch& mismatch) {
     throw text.origin.error(text.line, text.json, mismatch.path, mismatch.why);
   }
@@ -378,8 +388,9 @@ void JsonReader::read(const Text& text, const Shape& shape, void* to, const Json
 bool JsonReader::try_to_read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys) {
   dom::element root;
   if (parser_->parse(text.json.data(), text.json.size(), !text.is_padded).get(root) != simdjson::SUCCESS) return false;
+  NumberTexts numbers(text.json, root);
   try {
-    ValueReader(keys.usual(), false).read_root(root, shape, to, {keys, text}, nullptr);
+    ValueReader(keys.usual(), false, numbers).read_root(root, shape, to, {keys, text}, nullptr);
     return true;
   } catch (...) {  // read() reports the error at the turn of this record
     return false;

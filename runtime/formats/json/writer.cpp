@@ -122,6 +122,7 @@ void write_json_leniently(const Shape& shape, const void* value, std::string& ou
     case Is::kBool:
     case Is::kSigned:
     case Is::kUnsigned:
+    case Is::kDecimal:
       return write_cell(shape, value, out);
     case Is::kFloat:
       return write_real(shape, value, out);

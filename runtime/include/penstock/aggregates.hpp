@@ -65,6 +65,7 @@
 #include <vector>
 
 #include "penstock/detail/calls/owning.hpp"
+#include "penstock/detail/codec/decimal_units.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/exact_sum.hpp"
 #include "penstock/detail/nodes/integer_sum.hpp"
@@ -97,10 +98,10 @@ long double square_root(long double value);
 
 template <class V>
 constexpr auto number(const V& value) {
-  static_assert(std::is_arithmetic_v<V>,
+  static_assert(std::is_arithmetic_v<V> || AnyDecimal<V>,
                 "mean(), variance(), standard_deviation() and quantile() need numbers: select a number of the element, "
                 "as in window(n).mean(&Order::price)");
-  if constexpr (std::is_arithmetic_v<V>) {
+  if constexpr (std::is_arithmetic_v<V> || AnyDecimal<V>) {
     return static_cast<Real<V>>(value);
   } else {
     return Real<V>();

@@ -62,6 +62,7 @@ void answer_requests() {
       {"uint64", print_rows<One<std::uint64_t>>},
       {"float", print_rows<One<float>>},
       {"double", print_rows<One<double>>},
+      {"cents", print_rows<One<penstock::Decimal<2>>>},
       {"string", print_rows<One<std::optional<std::string>>>},
       {"text", print_rows<One<std::string>>},
       {"enum", print_rows<One<State>>},
@@ -210,6 +211,13 @@ int write_each_kind() {
   return penstock::run(sales);
 }
 
+// Copies the column v of a.parquet to b.parquet, through a Decimal.
+int copy_decimals() {
+  const auto rows = penstock::from_parquet<One<std::optional<penstock::Decimal<2>>>>("a.parquet");
+  rows.pipe(penstock::to_parquet("b.parquet"));
+  return penstock::run(rows);
+}
+
 int print_library_of(const std::string& symbol) {
   Dl_info found{};
   if (::dladdr(::dlsym(RTLD_DEFAULT, symbol.c_str()), &found) != 0) std::cout << found.dli_fname;
@@ -231,6 +239,7 @@ int main(int argc, char** argv) try {
   if (command == "join") return join_packed_rows(words.at(1));
   if (command == "window") return print_window(std::stol(words.at(1)), words.at(2));
   if (command == "each_kind") return write_each_kind();
+  if (command == "decimals") return copy_decimals();
   if (command == "library_of") return print_library_of(words.at(1));
   return 2;
 } catch (const std::exception& error) {

@@ -1,6 +1,7 @@
 """pyarrow, pandas, DuckDB and Polars read the files of to_parquet()."""
 
 import unittest
+from decimal import Decimal
 from pathlib import Path
 
 import pandas as pd
@@ -28,6 +29,13 @@ class Writing(ParquetCase):
             footer = pq.read_metadata("a.parquet")
             self.assertEqual(footer.num_row_groups, 3)
             self.assertIn(codec.replace("none", "uncompressed"), footer.row_group(0).column(0).compression.lower())
+
+    def test_all_readers_get_each_digit_of_a_decimal(self):
+        values = [Decimal("9999999999999999.99"), None, Decimal("-0.07")]
+        self.column(values, pa.decimal128(30, 4))
+        self.assertEqual(run("decimals").returncode, 0)
+        for table in pq.read_table("b.parquet"), pa.table(SQL.sql("from 'b.parquet'")), pl.read_parquet("b.parquet").to_arrow():
+            self.assertEqual((table["v"].type, table["v"].to_pylist()), (pa.decimal128(18, 2), values))
 
     def test_a_column_with_many_values_outgrows_its_dictionary(self):
         rows = [everything(n) | {"text": str(n).rjust(n % 300)} for n in range(5000)]

@@ -5,6 +5,7 @@
 #include <sstream>
 #include <vector>
 
+#include "penstock/decimal.hpp"
 #include "penstock/formats/json.hpp"
 #include "runtime/connectors/postgres/row_writer.hpp"
 #include "tests/runtime/postgres/server.hpp"
@@ -48,6 +49,7 @@ Member member_named(const std::string& name) {
       {"long", alone_and_in_list<long>()},
       {"float", alone_and_in_list<float>()},
       {"double", alone_and_in_list<double>()},
+      {"decimal", alone_and_in_list<Decimal<2>>()},
       {"string", alone_and_in_list<std::optional<std::string>>()},
       {"enum", alone_and_in_list<Status>()},
       {"ms", alone_and_in_list<milliseconds>()},

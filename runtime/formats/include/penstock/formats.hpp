@@ -6,7 +6,7 @@
 // A record is a struct with up to 32 public members, no base class, no constructor, and no C array, bit-field or union.
 // Its members can have these types:
 //
-// - bool, char, integers, float, double and std::string. Durations are numbers.
+// - bool, char, integers, float, double, Decimal<N> (decimal.hpp) and std::string. Durations are numbers.
 // - Enums are written as numbers, and read as numbers or by name: kPartlyPaid is also "partly paid" or "PARTLY_PAID". Only
 //   the values from -1 to 126 have names.
 // - Time points of std::chrono::system_clock, such as sys_seconds and sys_days, and year_month_day: see formats/times.hpp.
@@ -22,6 +22,7 @@
 //   return penstock::run(trips);
 #pragma once
 
+#include "penstock/decimal.hpp"
 #include "penstock/formats/dead_letter_file.hpp"
 #include "penstock/formats/from_csv.hpp"
 #include "penstock/formats/from_jsonl.hpp"

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "penstock/detail/codec/decimal_units.hpp"
 #include "penstock/detail/codec/member_names.hpp"
 #include "penstock/detail/formats/enum_names.hpp"
 #include "penstock/detail/invoke.hpp"
@@ -51,6 +52,7 @@ struct Shape {
     kSigned,
     kUnsigned,
     kFloat,
+    kDecimal,
     kString,
     kTime,
     kDate,  // year_month_day
@@ -81,7 +83,7 @@ struct Shape {
 
   Kind kind = Kind::kOther;
   std::size_t size = 0;    // in bytes: of a number, of the ticks of a time, or of an item of an array
-  std::int64_t count = 0;  // the nanoseconds of a tick, the items of an array, or the offset of a string
+  std::int64_t count = 0;  // the nanoseconds of a tick, a decimal's places, an array's items, or a string's offset
   ShapeOf item = nullptr;  // the shape of the values in an optional, a list, an array or a map
   ShapeOf key = nullptr;   // the shape of the keys of a map
   const MemberShape* (*first_member)() = nullptr;
@@ -144,6 +146,8 @@ consteval Shape::Kind shape_kind() {
                                      : Is::kUnsigned;
   } else if constexpr (!std::is_class_v<T>) {
     return Is::kOther;
+  } else if constexpr (AnyDecimal<T>) {
+    return Is::kDecimal;
   } else if constexpr (OwnedString<T> || std::is_same_v<T, std::chrono::year_month_day> || SystemTime<T>) {
     return OwnedString<T> ? Is::kString : SystemTime<T> ? Is::kTime : Is::kDate;
   } else if constexpr (kIs<T, std::optional> || kIsStdArray<T>) {
@@ -256,6 +260,8 @@ consteval Shape make_shape() {
     static_assert(kUse != ShapeUse::kRead || T::kStringOffset == 0,
                   "a key that a node has copied cannot be read: use std::string");
     shape.count = T::kStringOffset;
+  } else if constexpr (kKind == Is::kDecimal) {
+    shape.count = T::kDecimalPlaces;
   } else if constexpr (kKind == Is::kTime) {
     shape.count = std::ratio_divide<typename T::period, std::nano>::num;
   } else if constexpr (kKind == Is::kArray) {
