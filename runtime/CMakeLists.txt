@@ -39,6 +39,9 @@ penstock_public_library(penstock_runtime
   calls/batch_result.cpp
   calls/choices.cpp
   calls/lambda_location.cpp
+  changes/burst.cpp
+  changes/refusals.cpp
+  changes/saving.cpp
   codec/class_layout.cpp
   codec/class_registry.cpp
   codec/container_settings.cpp

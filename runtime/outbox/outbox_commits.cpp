@@ -104,7 +104,8 @@ void BatchOutbox::call_destination() {
 
 // Asks the destination for its last marker, and drops the batches that have arrived.
 void BatchOutbox::recover() {
-  const bool has_markers = uses_markers() || (!batches_.empty() && !batches_.front().marker.empty());
+  const bool has_markers =
+      sender_.stores_markers() && (uses_markers() || (!batches_.empty() && !batches_.front().marker.empty()));
   wants_check_ = false;
   const auto compare = [this, has_markers](const std::string& found) {
     if (!has_markers) return;

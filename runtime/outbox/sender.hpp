@@ -33,6 +33,7 @@ class Sender {
   // Tells the destination about the other copies of the program. Call it before the first call.
   void join(const StateContext& context, const std::string& id);
   const std::shared_ptr<HealthProbe>& health_probe() const { return to_->health_probe_; }
+  bool stores_markers() const { return to_->stores_markers(); }
   // Whether a call may begin. It also cancels the running call if that takes too long after a signal, or if another
   // copy of the program has taken over.
   bool is_ready();

@@ -167,6 +167,7 @@ void NodeSnapshotterImpl::watermark_enters(Upstreams& inlet, const NodeBase& fro
 }
 
 void NodeSnapshotterImpl::record(std::size_t edge, EventNanos time, void* element) {
+  if (plan_.state.spec.is_rebuilt) return;
   const NodePlan::Edge& from = plan_.edges[edge];
   for (std::int64_t barrier = edge_barriers_[edge] + 1; barrier <= entered_; ++barrier) {
     // A node without these slots gets failures, which cannot be encoded. The snapshot is then skipped.

@@ -12,6 +12,7 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/graph/errors/wrong_results.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/graph/topology/table_paths.hpp"
 #include "runtime/graph/topology/topology.hpp"
@@ -111,6 +112,8 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
   std::set<const NodeBase*> reading_again;
   // These nodes get all of their elements again, so their stored elements are not needed.
   std::set<const NodeBase*> wholly_again;
+  // These are the sources that continue from a saved position, and the nodes after them.
+  std::set<const NodeBase*> continuing;
   std::set<const StoredNode*> read_again;
   // 1. Choose the stored state of each node, and compare their types and settings.
   for (NodePlan& plan : plans_) {
@@ -126,8 +129,17 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
       // An unnamed node after such a source starts empty too. The program cannot forget it by its name, and its old
       // watermark would make all elements late.
       if (plan.state.spec.needs_no_name && !plan.is_named_by_user && plan.state.spec.files.empty() &&
-          (is_whole || !plan.state.spec.saves_overtaken))
+          !plan.state.spec.mirrors_destination && (is_whole || !plan.state.spec.saves_overtaken))
         read_again.insert(std::exchange(chosen, nullptr));
+    }
+    const auto is_continuing = [&](const NodePlan::Edge& edge) { return continuing.contains(edge.from); };
+    if (plan.inlets.empty() ? chosen != nullptr : std::ranges::any_of(plan.edges, is_continuing)) {
+      continuing.insert(plan.node);
+      if (plan.node->facts().keeps_rows && chosen == nullptr && !is_accepted(*plan.node, Risk::kLostInput))
+        problems_ +=
+            "\n" + plan.title() +
+            " has no saved rows, but its source continues, so it would lack the earlier changes. Give the table a "
+            "source with a new name, or add its source to .forget";
     }
     plan.state.context.is_forgotten = starts_afresh || (chosen == nullptr && is_forgotten(plan.name));
     if (chosen == nullptr) continue;

@@ -99,7 +99,7 @@ void describe_node(NodePlan& plan) {
     plan.state.is_declared = false;
   }
   // A snapshot records the elements that are in flight to a node with several inputs. Failures cannot be recorded.
-  if (!plan.has_several_inputs()) return;
+  if (!plan.has_several_inputs() || plan.state.spec.is_rebuilt) return;
   if (std::ranges::any_of(plan.inlets, [](Upstreams* inlet) { return takes_failures(*inlet); })) return;
   describe_with(*plan.node, plan.recorded, [&](SavedState& saved) {
     for (Upstreams* const inlet : plan.inlets) {

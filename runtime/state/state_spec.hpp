@@ -41,6 +41,10 @@ struct StateSpec {
   // The node saves only the elements that a barrier has overtaken, and then has a position. It never uses the program's
   // name, and its state is dropped without an error only while it has no position.
   bool saves_overtaken = false;
+  // After a restart, the nodes before this one emit all of their rows again. So the elements in flight to it are not recorded.
+  bool is_rebuilt = false;
+  // The state describes the rows in a destination, so the node keeps it when its sources start from the beginning.
+  bool mirrors_destination = false;
 
   std::vector<FileUse> files;
   // The state is useless without these files or folders. SavedState::needs_local_files() adds them.

@@ -40,6 +40,7 @@ penstock_test(event_time_test LABEL unit
           event_time/partition_times_test.cpp event_time/totals_test.cpp
   LIBRARIES penstock_runtime)
 
+penstock_test(tables_test LABEL unit SOURCES changes/table_test.cpp decimal_test.cpp LIBRARIES penstock_runtime)
 
 penstock_test(keys_test LABEL unit SOURCES keys/hints_test.cpp keys/join_keys_test.cpp keys/key_types_test.cpp keys/literal_keys_test.cpp keys/missing_values_test.cpp
               LIBRARIES penstock_runtime)
@@ -68,6 +69,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
             persist/key_samples_test.cpp persist/keyed_state_test.cpp persist/same_files_test.cpp persist/settings_test.cpp persist/upkeep_test.cpp persist/whole_input_test.cpp persist/wrong_rows_test.cpp
             persist/commit_phase_test.cpp persist/node_facts_test.cpp persist/sums_test.cpp persist/dropped_rows_test.cpp persist/former_files_test.cpp persist/further_runs_test.cpp persist/last_handle_test.cpp persist/changed_program_test.cpp persist/wrong_results_test.cpp persist/growing_windows_test.cpp
             persist/eviction_limits_test.cpp persist/eviction_test.cpp persist/many_keys_test.cpp persist/packing_test.cpp persist/pages_test.cpp persist/result_file_test.cpp
+            persist/tables_test.cpp
     LIBRARIES penstock::persist penstock::formats ${penstock_sqlite})
   target_link_libraries(persist_test PRIVATE ${penstock_both_storages})
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")

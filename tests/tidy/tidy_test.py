@@ -56,7 +56,7 @@ ROOMS = {
 @functools.cache
 def room_of(name):
     """Returns the folder in ROOMS of a source or an included header, or None if it does not belong to Penstock."""
-    if name.endswith(".pb.h"):
+    if name.endswith(".pb.h") and not name.startswith("google/"):
         return "proto"
     if name.startswith("penstock/"):
         return next((room for room in ROOMS if (ROOT / room / "include" / name).exists()), None)
@@ -85,7 +85,7 @@ def check_include_graph():
 
 # The layers of the runtime, from the lowest to the highest. Each has a folder in runtime/, and one in detail/ for its templates.
 LAYERS = ("base", "process", "codec", "tables", "calls", "loop", "files", "tasks", "graph", "state", "stream", "nodes", "time",
-          "exchange", "outbox", "sources", "monitor", "run")
+          "changes", "exchange", "outbox", "sources", "monitor", "run")
 DETAIL = "runtime/include/penstock/detail"
 
 

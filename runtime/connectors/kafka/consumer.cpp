@@ -250,9 +250,9 @@ void Consumer::fail(std::exception_ptr error) {
   messages_ready_->notify();
 }
 
-// A source that only fills tables can neither count a row twice, nor miss one that a new reader would get.
+// A source that only fills the tables of look_up() can neither count a row twice, nor miss one that a new reader would get.
 bool Consumer::accepts(detail::Risk risk) const {
-  return context_.table.reads_all || detail::is_accepted(*context_.node, risk);
+  return (context_.table.reads_all && !context_.table.is_strict) || detail::is_accepted(*context_.node, risk);
 }
 
 void Consumer::refuse(detail::Risk risk, const std::string& problem) {

@@ -23,6 +23,8 @@ namespace penstock::kafka {
 // fingerprints of a partition's messages (fingerprints.hpp), that partition waits until the Inspector has checked that
 // the brokers still have these messages. Otherwise its offset could belong to a topic that was deleted.
 void Consumer::assign_found(const PartitionFinder::Findings& found) {
+  if (found.has_stale_rows && context_.table.is_strict && !accepts(detail::Risk::kLostInput))
+    return refuse(detail::Risk::kLostInput, found.notices.back());
   // The saved table may have missed deletions, so the source reads its topics again from the beginning.
   if (found.reloads_table) {
     fingerprints_.keep_only({});

@@ -12,6 +12,7 @@
 #include "runtime/connectors/kafka/consumer.hpp"
 #include "runtime/connectors/kafka/oauth.hpp"
 #include "runtime/connectors/kafka/runs/message_parser.hpp"
+#include "runtime/graph/errors/wrong_results.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/state_spec.hpp"
 
@@ -42,6 +43,18 @@ struct Memory {
     }
   }
 };
+
+// Refuses a source that would give a table() only a part of its changes. persist() has checked the shards of its graph.
+void refuse_partial_table(const detail::NodeBase& source, const ConsumerSetup& setup, const TableUse& use) {
+  const std::string start = std::string(setup.call) + ": the table '" + use.look_up + "' would lack ";
+  if (source.snapshotter() == nullptr && setup.options.shard.count > 1)
+    detail::refuse_unless_accepted(source, detail::Risk::kSplitKeys,
+                                   start + "the rows of the other shards. Remove .shard");
+  if (use.reads_all) return;
+  detail::refuse_unless_accepted(
+      source, detail::Risk::kLostInput,
+      start + "the earlier changes. Name the topics without a pattern, and leave auto_offset_reset at \"earliest\"");
+}
 
 // Call it before the coroutine begins, because look_up() takes a source for caught up unless it says otherwise.
 TableUse begin_table(detail::CoroutineNode& source, const ConsumerSetup& setup, const Memory& memory) {
@@ -124,6 +137,7 @@ using EmitAll = std::function<asio::awaitable<void>(Consumer&)>;
 // Emits until the source stops or fails. Then stays in the group until the elements in flight can be committed.
 asio::awaitable<void> consume(detail::CoroutineNode& node, EmitAll emit_all, SetupPtr setup, Memory memory,
                               TableUse table) {
+  if (table.is_strict) refuse_partial_table(node, *setup, table);
   const auto consumer = join(node, setup, memory, table);
   std::exception_ptr end;
   try {

@@ -20,6 +20,7 @@ struct PostgresTarget {
   std::string table;
   std::vector<std::string> key;
   RowPredicate deleted;
+  bool is_of_table = false;  // The rows are the changes of a table (penstock/table.hpp).
 };
 
 }  // namespace penstock::detail

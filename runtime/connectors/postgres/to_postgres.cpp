@@ -13,6 +13,8 @@
 #include "penstock/connectors/postgres.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "runtime/connectors/postgres/row_search.hpp"
+#include "runtime/formats/column_binding.hpp"
+#include "runtime/formats/json/invalid_texts.hpp"
 #include "runtime/formats/names.hpp"
 #include "runtime/state/health_probe.hpp"
 
@@ -81,10 +83,10 @@ class TableWriter final : public detail::PostgresWriter {
     return marker_;
   }
 
-  void commit(const void* rows, std::size_t count, detail::Shipment& shipment) override {
+  void commit(const void* rows, std::size_t count, std::size_t stride, detail::Shipment& shipment) override {
     try {
       begin(shipment.marker);
-      write({static_cast<const char*>(rows), count, row_.size}, shipment);
+      write({static_cast<const char*>(rows), count, stride}, shipment);
       // The rows are locked by now. So a copy that takes over after this check writes its newer values after these.
       sink_.check_in_charge();
       connection_.run(shipment.is_accepted() ? "COMMIT" : "ROLLBACK");
@@ -167,6 +169,7 @@ class TableWriter final : public detail::PostgresWriter {
   // safely be repeated. A row with NULL in its key is appended instead, so the function then asks for a marker and
   // writes nothing.
   void write(RowWriter::Rows rows, detail::Shipment& shipment) {
+    if (target_->is_of_table) shipment.is_repeated_after_restart = true;  // So a row with NULL in its key is refused.
     {
       RowWriter writer(connection_, *table_, target_->deleted, rows, shipment);
       shipment.needs_marker = writer.appends_null_key() && shipment.has_omitted_marker;
@@ -256,6 +259,31 @@ std::shared_ptr<const PostgresTarget> postgres_target(const std::string& connect
   postgres::Address address(subject, connection);
   address.needs_primary = true;
   return std::make_shared<PostgresTarget>(PostgresTarget{std::move(address), table, options.key, options.deleted});
+}
+
+std::shared_ptr<const PostgresTarget> postgres_target_of_table(const PostgresTarget& target, RowPredicate deleted) {
+  if (target.key.empty())
+    throw Error(target.address.subject + ": a table needs a key that finds its rows, as in {.key = {\"id\"}}");
+  if (target.deleted.test)
+    throw Error(target.address.subject +
+                ": a table deletes its own rows. Remove deleted, and filter() the table instead");
+  return std::make_shared<PostgresTarget>(
+      PostgresTarget{target.address, target.table, target.key, std::move(deleted), true});
+}
+
+std::function<std::string(const void*)> key_as_text(const PostgresTarget& target, const Shape& row) {
+  const std::vector<std::string_view> names(target.key.begin(), target.key.end());
+  std::vector<MemberShape> members;
+  for (std::size_t i = 0; const ColumnBinding& binding : bind_columns(row.members(), names)) {
+    if (binding.column) members.push_back(row.members()[i]);
+    ++i;
+  }
+  return [members = std::move(members)](const void* of) {
+    std::string text;
+    for (const MemberShape& member : members)
+      write_json_leniently(member.shape(), static_cast<const char*>(of) + member.offset, text += ',');
+    return text;
+  };
 }
 
 std::unique_ptr<PostgresWriter> PostgresWriter::make(std::shared_ptr<const PostgresTarget> target, const Shape& row,

@@ -126,6 +126,7 @@ OutputFacts output_of(NodeBase& node, Without skipped) {
     output.has_join = output.has_join || each->inlets().size() > 1;
     output.fills_table = output.fills_table || facts.replaces_rows;
     output.forgets_rows = output.forgets_rows || facts.forgets_rows;
+    output.keeps_rows = output.keeps_rows || facts.keeps_rows;
     output.has_last_node = output.has_last_node || outlet == nullptr || outlet->downstreams().count() == 0;
   }
   return output;

@@ -53,6 +53,7 @@ struct OutputFacts {
   bool has_join = false;           // a node has several inlets
   bool fills_table = false;        // the elements become rows of a look_up()
   bool forgets_rows = false;       // such a table must not keep the rows that its source has lost
+  bool keeps_rows = false;         // a table() needs all elements, from the first one on
   bool has_last_node = false;      // a node has no downstream, so the elements end there
 };
 OutputFacts output_of(NodeBase& node, Without skipped = {});

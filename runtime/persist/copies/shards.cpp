@@ -158,6 +158,19 @@ std::string outputs_of_all_shards(const SnapshotPlan& graph_plan) {
   return problems;
 }
 
+// Returns a line for each table() that would have only a part of its rows, or would repeat them in each shard.
+std::string divided_tables(const SnapshotPlan& graph_plan) {
+  std::string problems;
+  for (const NodePlan& plan : graph_plan.nodes) {
+    if (plan.node->facts().keeps_rows && !plan.state.context.is_only_in_first_shard) {
+      problems +=
+          "\n" + plan.title() +
+          " is a table, whose joins and groups need all rows in one shard. Put exchange() without a key before it";
+    }
+  }
+  return problems;
+}
+
 }  // namespace
 
 std::optional<Shard> divide_sources(const std::string& subject, SnapshotPlan& graph_plan, const PersistOptions& options,
@@ -174,6 +187,7 @@ std::optional<Shard> divide_sources(const std::string& subject, SnapshotPlan& gr
   std::string problems =
       mark_divided_sources(graph_plan, options.undivided) + (fixed ? "" : outputs_of_all_shards(graph_plan));
   if (problems.empty()) problems = plan_exchanges(graph_plan, fixed ? std::size_t{fixed->count} : shards, is_on_server);
+  if (problems.empty()) problems = divided_tables(graph_plan);
   if (!problems.empty()) throw Error(subject + ": the graph cannot be divided into shards." + problems);
   if (is_on_server) choose_compared_nodes(graph_plan);
   return fixed;

@@ -6,6 +6,7 @@
 #include <random>
 
 #include "penstock/formats.hpp"
+#include "penstock/table.hpp"
 #include "penstock/transactional_sink.hpp"
 #include "tests/runtime/persist/steps.hpp"
 
@@ -103,6 +104,26 @@ inline Events first_and_last(const Events& in, Workbench& bench) {
   return both.map([](const auto& total) { return of_tuple(total.value); });
 }
 
+// Each event changes a row of one table, and every fourth one also changes a row that the others refer to.
+inline Events to_joined_tables(const Events& in, Workbench& bench) {
+  const auto as_change = [](const Event& event) {
+    return event.value % 3 == 0 ? Change<Event>::deletion(event) : Change<Event>::upsert(event);
+  };
+  const auto rows = in.map(as_change).table([](const Event& event) { return event.value % 17; }).named(bench.name());
+  const auto owners =
+      in.filter([](const Event& event) { return event.value % 4 == 0; }).table(key_of).named(bench.name());
+  using Both = std::pair<Event, Event>;
+  const auto sums =
+      rows.join(owners, key_of).by([](const Both& both) { return both.second.value % 3; }).sum([](const Both& both) {
+        return both.first.value;
+      });
+  const auto line = [](const Change<KeyedTotal<std::int64_t, std::int64_t>>& change) {
+    return std::to_string(change.row.key) + (change.is_deletion() ? "" : " " + std::to_string(change.row.value));
+  };
+  bench.write(sums.changes().map(line), Agreement::kSameTable);
+  return in;
+}
+
 // clang-format off
 #define STEP(name, traits) {name, traits, [](const Events& in, const Events& /*other*/, Workbench& b) -> Events
 // They need a CommitBench.
@@ -123,6 +144,7 @@ inline const std::vector<Step> kCommitSteps = {
   STEP("first and last by time", 0) { return first_and_last(in_any_order(in, b), b); }},
   STEP("evicted windows", Step::kAnyOrder) { return summed(in_any_order(in, b).tumbling(20ms, evicting(b, 6)), b); }},
   STEP("evicted hopping windows", Step::kAnyOrder) { return summed(in_any_order(in, b).hopping(30ms, 10ms, evicting(b, 33)), b); }},
+  STEP("tables", 0) { return to_joined_tables(in, b); }},
 };
 #undef STEP
 // clang-format on

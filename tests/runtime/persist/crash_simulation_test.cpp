@@ -155,6 +155,12 @@ std::vector<std::string> comparable(const std::string& path, Agreement agreement
   for (std::string line; std::getline(file, line);) lines.push_back(line);
   if (agreement == Agreement::kAnyOrder) std::ranges::sort(lines);
   if (agreement == Agreement::kLastLine && !lines.empty()) lines.erase(lines.begin(), lines.end() - 1);
+  if (agreement != Agreement::kSameTable) return lines;
+  std::map<std::string, std::string> rows;
+  for (const std::string& line : std::exchange(lines, {})) rows[line.substr(0, line.find(' '))] = line;
+  for (const auto& [key, line] : rows) {
+    if (line != key) lines.push_back(line);
+  }
   return lines;
 }
 

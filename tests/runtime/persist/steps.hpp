@@ -46,7 +46,12 @@ inline Event of_result(const KeyedWindowResult<std::int64_t, std::int64_t>& wind
 using Mix = Event (*)(const Event&, const Event&);
 
 // How an output must agree with that of an undisturbed run.
-enum class Agreement : std::uint8_t { kExact, kAnyOrder, kLastLine };
+enum class Agreement : std::uint8_t {
+  kExact,
+  kAnyOrder,
+  kLastLine,
+  kSameTable,  // A line "KEY VALUE" is an upsert, and a line "KEY" a deletion.
+};
 
 // The steps of one graph share it.
 struct Workbench {

@@ -5,7 +5,7 @@ endif()
 penstock_folder_is_extended()
 find_package(PostgreSQL REQUIRED)
 penstock_test(postgres_test LABEL integration COST 15 SOURCES from_postgres_test.cpp mail_test.cpp state_test.cpp to_postgres_test.cpp
-  source_progress_test.cpp source_session_test.cpp source_writers_test.cpp values_test.cpp
+  source_progress_test.cpp source_session_test.cpp source_writers_test.cpp tables_test.cpp values_test.cpp
   LIBRARIES penstock::postgres penstock::persist PostgreSQL::PostgreSQL)
 target_compile_definitions(postgres_test PRIVATE POSTGRES_SCRIPT="${PROJECT_SOURCE_DIR}/tests/support/postgres.sh")
 target_compile_definitions(postgres_test PRIVATE POSTGRES_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/samples")

@@ -43,6 +43,12 @@ class NotOnFutures : public RemoteStream {
                   "sink_to_textfile() runs in this process, but the elements are on workers: call gather() first");
     return Sink(hold_, &node());
   }
+  template <class Key>
+  auto table(Key key, const TableOptions& options = {}) const {
+    static_assert(kNever<Key>,
+                  "table() keeps its rows in this process, but the elements are on workers: call gather() first");
+    return this_stream().gather().table(std::move(key), options);
+  }
   template <class F, class... Extra>
   DistributedStream<T> map_async(const F&, const Extra&...) const {
     static_assert(kNever<F>,

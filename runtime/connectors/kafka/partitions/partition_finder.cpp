@@ -220,7 +220,8 @@ void PartitionFinder::check_age_of_table() {
   publish(
       {.notices = {"the table of '" + task_.table.look_up + "' is older than " + age +
                    "delete.retention.ms of the topic " + expired.topic + ", so tombstones may have expired. " + result},
-       .reloads_table = reloads});
+       .reloads_table = reloads,
+       .has_stale_rows = !reloads});
 }
 
 // Finds and publishes the starts of a topic's partitions. The partitions of a new topic start together or not at all.

@@ -45,6 +45,7 @@ class PartitionFinder {
     std::optional<TimePoint> next_look_ends;                   // when the next round should be over
     // The source must read the table of its look_up() again from the beginning, so the saved offsets no longer count.
     bool reloads_table = false;
+    bool has_stale_rows = false;  // The table may have missed deletions, and the last notice says so.
   };
 
   // Describes the source for which the finder works.

@@ -68,7 +68,7 @@ Sink attach_outbox(const Stream<T>& stream, const std::shared_ptr<const KafkaSin
   auto to = std::make_shared<kafka::ExactlyOnceSink<T>>(std::move(transactions), options.transactional_id,
                                                         setup->health_probe);
   Sink sink = stream.pipe(transactional(std::move(to), {.max_rows = options.max_in_flight,
-                                                        .needs_persist = true,
+                                                        .needs_persist = options.exactly_once,
                                                         .reconnect = options.reconnect,
                                                         .markers_expire = true,
                                                         .independent = true}));
@@ -81,11 +81,11 @@ Sink attach_outbox(const Stream<T>& stream, const std::shared_ptr<const KafkaSin
 
 }  // namespace
 
-Sink attach_exactly_once(const Stream<std::string>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup) {
+Sink attach_with_outbox(const Stream<std::string>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup) {
   return attach_outbox(stream, setup);
 }
 
-Sink attach_exactly_once(const Stream<KafkaRecord>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup) {
+Sink attach_with_outbox(const Stream<KafkaRecord>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup) {
   return attach_outbox(stream, setup);
 }
 

@@ -30,6 +30,8 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
     this->set_health_probe(std::move(health_probe));
   }
 
+  bool stores_markers() const override { return kafka_->is_atomic(); }
+
   // Connects, and returns the marker of the last transaction that was committed. Each shard has its own transactional
   // id.
   std::string recover(const std::string& id) override {

@@ -51,21 +51,23 @@ class ClientTransactions final : public Transactions {
     disconnect();
     name_ = name;
     is_cancelled_ = std::move(is_cancelled);
-    Conf conf = setup_->configure_transactions(name);
+    Conf conf = is_atomic() ? setup_->configure_transactions(name) : setup_->configure();
     // Applies a value that an earlier client has adjusted. For the first client, it reads the configured value instead.
     const auto keep = [&](const char* key, long& value) {
       if (value > 0) rd_kafka_conf_set(conf.get(), key, std::to_string(value).c_str(), nullptr, 0);
       value = number_of(conf, key);
     };
     keep("batch.size", batch_bytes_);
-    keep("transaction.timeout.ms", timeout_ms_);
+    if (is_atomic()) keep("transaction.timeout.ms", timeout_ms_);
     client_ = make_client("to_kafka()", RD_KAFKA_PRODUCER, std::move(conf));
     events_.reset(rd_kafka_queue_get_main(client_));
-    repeat("cannot start transactions", [&](int ms) { return rd_kafka_init_transactions(client_, ms); });
+    if (is_atomic())
+      repeat("cannot start transactions", [&](int ms) { return rd_kafka_init_transactions(client_, ms); });
   }
 
   // Only a consumer can read the offsets of a group, so this makes a temporary one.
   std::string read_marker() override {
+    if (!is_atomic()) return last_marker_;
     const Connection connection{"to_kafka()", setup_->options.brokers, setup_->options.reconnect,
                                 setup_->options.oauth_token};
     Conf conf = connection.configure({}, {}, setup_->options.config);
@@ -88,9 +90,10 @@ class ClientTransactions final : public Transactions {
 
   Rejection send(std::span<const detail::KafkaPayload> records, bool is_repeat) override {
     if (!is_repeat) borders_.clear();
-    repeat("cannot begin a transaction", [&](int /*ms*/) { return rd_kafka_begin_transaction(client_); });
+    if (is_atomic())
+      repeat("cannot begin a transaction", [&](int /*ms*/) { return rd_kafka_begin_transaction(client_); });
     begun_ = Clock::now();
-    is_open_ = true;
+    is_open_ = is_atomic();
     Sending sending{records, borders_};
     for (std::size_t i = 0; i < records.size() && !sending.is_aborted(); ++i) {
       if (sending.borders.contains(i)) wait_for_reports(sending, 0);
@@ -104,6 +107,8 @@ class ClientTransactions final : public Transactions {
   }
 
   void commit(const std::string& marker) override {
+    last_marker_ = marker;
+    if (!is_atomic()) return;
     const PartitionList list = place_of_marker();
     rd_kafka_topic_partition_t& place = list->elems[0];
     place.offset = 0;
@@ -117,6 +122,7 @@ class ClientTransactions final : public Transactions {
   }
 
   void abandon() override { disconnect(); }
+  bool is_atomic() const override { return setup_->options.exactly_once; }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -264,8 +270,8 @@ class ClientTransactions final : public Transactions {
       timeout_ms_ = std::min(2 * timeout_ms_, kLongestTimeoutMs);
     if (is_of_fencing(error)) throw Fenced(text);
     if (!is_of_the_setup(error)) throw Unavailable(message(text));
-    throw Error(message(text + ". Check the settings, and the permissions for the topic and for the transactional id " +
-                        "and group \"" + name_ + "\""));
+    throw Error(message(text + ". Check the settings, and the permissions for the topic" +
+                        (is_atomic() ? " and for the transactional id and group \"" + name_ + "\"" : "")));
   }
 
   std::string message(const std::string& text) const { return "to_kafka(\"" + setup_->topic + "\"): " + text; }
@@ -291,6 +297,7 @@ class ClientTransactions final : public Transactions {
   const std::shared_ptr<const detail::KafkaSinkSetup> setup_;
   Refusals refusals_{*setup_};
   std::string name_;
+  std::string last_marker_;  // Without transactions, only this object has the marker.
   IsCancelled is_cancelled_;
   rd_kafka_t* client_ = nullptr;
   TopicHandle topic_;

@@ -50,6 +50,9 @@ class Transactions {
   virtual void commit(const std::string& marker) = 0;
   // Tries to abort the open transaction, and drops the client. Does not throw.
   virtual void abandon() = 0;
+  // Returns false for the sink of a table without exactly_once. Readers then see each record at once, and no marker outlasts a
+  // crash. The outbox still keeps a record back until its snapshot is saved, so no restart takes a result back.
+  virtual bool is_atomic() const { return true; }
 };
 
 // Returns the implementation that uses librdkafka.

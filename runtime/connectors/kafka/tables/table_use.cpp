@@ -17,12 +17,16 @@ namespace penstock::kafka {
 
 TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup) {
   // kOnlyStreams makes these searches of the graph ignore the edges that carry failed elements.
-  if (!detail::output_of(source, detail::kOnlyStreams).fills_table) return {};
+  const detail::OutputFacts output = detail::output_of(source, detail::kOnlyStreams);
+  if (!output.fills_table && !output.keeps_rows) return {};
   TableUse use;
   const bool has_pattern = std::ranges::any_of(setup.topics, [](const auto& topic) { return topic.starts_with('^'); });
-  use.can_reload = use.reads_all =
-      !has_pattern && setup.reset_offset() != RD_KAFKA_OFFSET_END && detail::only_feeds_tables(source);
+  const bool can_read_all = !has_pattern && setup.reset_offset() != RD_KAFKA_OFFSET_END;
+  use.is_strict = output.keeps_rows;
+  use.can_reload = can_read_all && !use.is_strict && detail::only_feeds_tables(source);
+  use.reads_all = use.can_reload || (can_read_all && use.is_strict);
   for (const detail::NodePtr& node : detail::nodes_after(source, detail::kOnlyStreams)) {
+    if (node->facts().keeps_rows) use.look_up = node->name();
     // A node with this fact stores the table, and the look_up() follows it.
     if (!node->facts().replaces_rows) continue;
     const auto sources = detail::sources_of_table(*node->inlets().front());

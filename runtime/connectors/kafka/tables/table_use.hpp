@@ -18,13 +18,16 @@ namespace penstock::kafka {
 
 // Describes how the look_up() nodes after a source use its messages.
 struct TableUse {
-  std::string look_up;  // the name of one look_up() that the source fills; empty if there is none
+  std::string look_up;  // the name of one look_up() or table() that the source fills; empty if there is none
   // This is true if the source feeds only tables, no topic is a pattern, and auto_offset_reset is not "latest". The
   // source then starts at the beginning of all partitions, whatever its group has read.
   bool reads_all = false;
   // This is true if reading the topics again would rebuild the tables. That needs reads_all, and each row must depend
   // only on one message of this source.
   bool can_reload = false;
+  // The messages reach a table() (table.hpp), whose results would be wrong without one of them. Such a source has reads_all
+  // even if it also feeds other nodes.
+  bool is_strict = false;
 
   bool exists() const { return !look_up.empty(); }
 };

@@ -42,6 +42,8 @@ template <class T>
 struct ScatterDoor;
 template <class T>
 struct TimeDoor;
+template <class T>
+struct TableDoor;
 template <class Door>
 auto time_door() {
   static_assert(
@@ -511,6 +513,14 @@ class Stream : public NodeHandle {
   auto by(Key key, const TotalOptions& options = {}) const;
   // Computes one aggregate of all elements, and emits it at the end of the stream: total().count(). See totals.hpp.
   auto total() const;
+
+  // Keeps the latest row of each key, as a table whose results follow updates and deletions. See table.hpp.
+  template <class Key = Function, class Door = detail::TableDoor<T>>
+  auto table(Key key, const TableOptions& options = {}) const {
+    constexpr bool kIncluded = requires { sizeof(Door); };
+    static_assert(kIncluded, "table() needs #include <penstock/table.hpp>");
+    if constexpr (kIncluded) return Door::open(*this, std::move(key), options);
+  }
 
   // Sends each element to the shard of key(x) (a shuffle). See nodes/exchange.hpp.
   template <class Key = detail::OverloadedFunctionNeedsALambda>

@@ -93,6 +93,12 @@ struct TotalOptions {
   Size max_keys = 10'000'000;
 };
 
+// The options of table().
+struct TableOptions {
+  // The number of rows that the table can store. Default: 10 million.
+  Size max_rows = 10'000'000;
+};
+
 // The options of zip() and zip_latest().
 struct ZipOptions {
   // The number of elements that one stream may be ahead of the others before emit() blocks. At least 1.

@@ -14,6 +14,8 @@
 // penstock_markers in the schema of `table`. With at_once or without persist(), rows arrive at once, and at least once. An outage makes the rows
 // wait. transactional_sink.hpp has the details.
 //
+// The sink also takes a table (table.hpp), whose rows it upserts and deletes. That needs options.key.
+//
 // from_postgres() reads a result piece by piece. The query has the time zone and the other settings that it has in psql. After an
 // outage or a restart, the source continues in one of these ways:
 // - With options.position, it reads the new rows with an equal or greater value. New rows wait for the open transactions that have
@@ -46,9 +48,11 @@
 #include <exception>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "penstock/change.hpp"
 #include "penstock/connectors/detail/postgres_rows.hpp"
 #include "penstock/connectors/detail/row_predicate.hpp"
 #include "penstock/detail/qt_check.hpp"
@@ -95,19 +99,20 @@ namespace detail {
 
 // The sink of to_postgres(). It passes each transaction of the outbox to a PostgresWriter, together with a Shape that
 // describes the members of T. So only this small class is compiled for each type of row. recover() and commit() run on
-// the sink's thread.
+// the sink's thread. T may be a Change, which begins with its row.
 template <class T>
 class PostgresSink final : public TransactionalSink<T> {
  public:
   explicit PostgresSink(std::shared_ptr<const PostgresTarget> target)
       : TransactionalSink<T>("to_postgres"),
-        writer_(PostgresWriter::make(std::move(target), shape_of<T, ShapeUse::kWriteNames>(), typeid(T), *this)) {
+        writer_(PostgresWriter::make(
+            std::move(target), shape_of<typename RowOfChange<T>::type, ShapeUse::kWriteNames>(), typeid(T), *this)) {
     this->set_health_probe(writer_->make_health_probe());
   }
 
   std::string recover(const std::string& id) override { return writer_->recover(id); }
   void commit(Transaction<T>& transaction) override {
-    writer_->commit(transaction.rows().data(), transaction.rows().size(), transaction.shipment());
+    writer_->commit(transaction.rows().data(), transaction.rows().size(), sizeof(T), transaction.shipment());
   }
 
  private:
@@ -136,18 +141,52 @@ asio::awaitable<void> emit_postgres_rows(Emitter<T> out, std::shared_ptr<Postgre
 
 }  // namespace detail
 
-// Returns a sink for Stream<T>::pipe() that writes each struct as a row of the table. Throws Error for invalid options.
-inline auto to_postgres(const std::string& connection, const std::string& table,
-                        const ToPostgresOptions& options = {}) {
-  const OutboxOptions outbox{.max_rows = options.max_rows,
-                             .idempotent = !options.key.empty(),
-                             .at_once = options.at_once,
-                             .reconnect = options.reconnect,
-                             .avoids_repeats = static_cast<bool>(options.deleted.test)};
-  return [target = detail::postgres_target(connection, table, options), outbox]<class T>(const Stream<T>& stream) {
+// The result of to_postgres(), for pipe().
+class ToPostgres {
+ public:
+  ToPostgres(const std::string& connection, const std::string& table, const ToPostgresOptions& options)
+      : target_(detail::postgres_target(connection, table, options)),
+        outbox_{.max_rows = options.max_rows,
+                .idempotent = !options.key.empty(),
+                .at_once = options.at_once,
+                .reconnect = options.reconnect,
+                .avoids_repeats = static_cast<bool>(options.deleted.test)} {}
+
+  // Attaches the sink to a stream.
+  template <class T>
+  Sink operator()(const Stream<T>& stream) const {
+    static_assert(std::is_same_v<typename detail::RowOfChange<T>::type, T>,
+                  "to_postgres() takes changes only as a table: call table(key) before it");
     detail::check_postgres_row<T>();
-    return stream.pipe(transactional(std::make_shared<detail::PostgresSink<T>>(target), outbox));
-  };
+    return stream.pipe(transactional(std::make_shared<detail::PostgresSink<T>>(target_), outbox_));
+  }
+
+  // Attaches the sink to a table. Throws Error if the options have no key, or have `deleted` or at_once.
+  template <class K, class Row>
+  Sink operator()(const Table<K, Row>& table) const {
+    detail::check_postgres_row<Row>();
+    if (outbox_.at_once)
+      throw Error("to_postgres(): a crash could leave rows in the database that the table lacks. Remove at_once");
+    // Of the kinds that a table emits, only an upsert is 0. `kind` lies after the row, so no member of the row is left out.
+    detail::RowPredicate deleted(&Change<Row>::kind);
+    const auto target = detail::postgres_target_of_table(*target_, std::move(deleted));
+    auto key_of = detail::key_as_text(*target, detail::shape_of<Row, detail::ShapeUse::kWriteNames>());
+    const auto changes =
+        table.changes_for([key_of = std::move(key_of)](const Row& row) { return key_of(std::addressof(row)); });
+    OutboxOptions outbox = outbox_;
+    outbox.avoids_repeats = true;
+    return changes.pipe(transactional(std::make_shared<detail::PostgresSink<Change<Row>>>(target), outbox));
+  }
+
+ private:
+  std::shared_ptr<const detail::PostgresTarget> target_;
+  OutboxOptions outbox_;
+};
+
+// Returns a sink for pipe() that writes each struct as a row of the table. Throws Error for invalid options.
+inline ToPostgres to_postgres(const std::string& connection, const std::string& table,
+                              const ToPostgresOptions& options = {}) {
+  return {connection, table, options};
 }
 
 // Returns a source that emits each row of the result as a struct. Throws Error for invalid options.

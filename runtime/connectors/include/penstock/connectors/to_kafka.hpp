@@ -6,6 +6,10 @@
 //
 // Elements are std::string or KafkaRecord (kafka_message.hpp).
 //
+// The sink also takes a table (table.hpp) of these, and writes a tombstone for each deleted row. A record without a key gets the
+// table's key as text. With persist(), the records wait for their snapshot, also without exactly_once. So after a crash, the last
+// record of each key is right, although some records may repeat.
+//
 // Delivery: an element counts as delivered when the brokers have stored it (acks=all). Its token is released then. So a
 // pipeline from from_kafka() to to_kafka() commits a message only when its result is in Kafka. drain() and the end of
 // the stream wait for all elements.
@@ -74,8 +78,11 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <type_traits>
 #include <utility>
 
+#include "penstock/change.hpp"
 #include "penstock/connectors/detail/kafka_producer.hpp"
 #include "penstock/connectors/kafka_message.hpp"
 #include "penstock/connectors/kafka_token.hpp"
@@ -146,8 +153,34 @@ class KafkaSinkNode : public SendingSink<KafkaSinkNode<T>, T> {
   std::shared_ptr<KafkaProducer> producer_;
 };
 
-Sink attach_exactly_once(const Stream<std::string>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup);
-Sink attach_exactly_once(const Stream<KafkaRecord>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup);
+Sink attach_with_outbox(const Stream<std::string>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup);
+Sink attach_with_outbox(const Stream<KafkaRecord>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup);
+
+// Returns the record for a row of a table.
+template <class K, class Row>
+KafkaRecord record_of_row(const K& key, const Row& row) {
+  KafkaRecord record;
+  if constexpr (std::is_same_v<Row, KafkaRecord>) {
+    record = row;
+  } else {
+    record.value = row;
+  }
+  if (record.key) return record;
+  if constexpr (std::is_convertible_v<const K&, std::string_view>) {
+    record.key = std::string(std::string_view(key));
+  } else if constexpr (std::is_integral_v<K>) {
+    record.key = std::to_string(key);
+  } else {
+    throw Error(
+        "to_kafka(): the key of the table is no text or integer, so map() its rows to a KafkaRecord with a key");
+  }
+  return record;
+}
+
+inline KafkaRecord record_of_change(Change<KafkaRecord>&& change) {
+  if (!change.is_deletion()) return std::move(change.row);
+  return {.key = std::move(change.row.key), .value = "", .partition = change.row.partition, .tombstone = true};
+}
 
 }  // namespace detail
 
@@ -162,10 +195,22 @@ class ToKafka {
   Sink operator()(const Stream<T>& stream) const {
     static_assert(std::is_same_v<T, std::string> || std::is_same_v<T, KafkaRecord>,
                   "to_kafka() takes std::string or penstock::KafkaRecord: map() the elements to one of these first");
-    if constexpr (requires { detail::attach_exactly_once(stream, setup_); }) {
-      if (exactly_once_) return detail::attach_exactly_once(stream, setup_);
+    if constexpr (requires { detail::attach_with_outbox(stream, setup_); }) {
+      if (exactly_once_) return detail::attach_with_outbox(stream, setup_);
     }
     return stream.template attach_sink<detail::KafkaSinkNode<T>>(setup_, max_in_flight_);
+  }
+
+  // Attaches the sink to a table.
+  template <class K, class Row>
+  Sink operator()(const Table<K, Row>& table) const {
+    static_assert(std::is_same_v<Row, std::string> || std::is_same_v<Row, KafkaRecord>,
+                  "to_kafka() takes std::string or penstock::KafkaRecord: map() the rows to one of these first");
+    const auto address_of = [](const KafkaRecord& record) {
+      return std::to_string(record.partition.value_or(-1)) + ' ' + record.key.value_or("");
+    };
+    const auto changes = table.map_with_key(&detail::record_of_row<K, Row>).changes_for(address_of);
+    return detail::attach_with_outbox(changes.map(&detail::record_of_change), setup_);
   }
 
  private:

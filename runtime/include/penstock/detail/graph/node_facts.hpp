@@ -49,6 +49,7 @@ struct NodeFacts {
   bool is_one_to_one : 1 = false;       // it emits one result for each element, and reports failures in their turn
   bool pairs_by_number : 1 = false;     // it is a zip(), and implements lacks_element()
   bool forgets_rows : 1 = false;        // it has a table, which must not keep the rows that its source has lost
+  bool keeps_rows : 1 = false;          // it is a table(), which is right only if it gets all changes since the first
 };
 static_assert(sizeof(NodeFacts) <= 8, "each node stores its facts, and its constructor gets them in one register");
 

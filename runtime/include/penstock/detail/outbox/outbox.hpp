@@ -48,6 +48,8 @@ class Destination {
   const std::string& id_among_copies() const { return id_among_copies_; }
   // Lets a standby take over if only this copy cannot reach the server. Call it in the constructor.
   void set_health_probe(std::shared_ptr<HealthProbe> health_probe) { health_probe_ = std::move(health_probe); }
+  // If this is false, recover() cannot tell which rows have arrived, so all rows in doubt are sent again.
+  virtual bool stores_markers() const { return true; }
 
  private:
   friend class Sender;

@@ -28,6 +28,7 @@ namespace penstock::detail {
 class CoroutineNode;
 class Destination;
 class HealthProbe;
+struct RowPredicate;
 struct Shipment;
 
 // These hold the checked arguments of one from_postgres() and of one to_postgres().
@@ -40,6 +41,11 @@ std::shared_ptr<const PostgresTarget> postgres_target(const std::string& connect
                                                       const ToPostgresOptions& options);
 std::shared_ptr<PostgresSource> postgres_source(const std::string& connection, const std::string& query,
                                                 const FromPostgresOptions& options);
+
+// Returns the target of a sink that takes a table, and deletes rows by this predicate. Throws Error if the options do not fit.
+std::shared_ptr<const PostgresTarget> postgres_target_of_table(const PostgresTarget& target, RowPredicate deleted);
+// Returns a function that gives the members of the option `key` of a row as one text.
+std::function<std::string(const void*)> key_as_text(const PostgresTarget& target, const Shape& row);
 
 // Returns the options with which from_postgres() creates its coroutine source.
 CoroutineOptions postgres_node_options(const std::shared_ptr<PostgresSource>& source);
@@ -61,9 +67,9 @@ class PostgresWriter {
 
   // Returns the marker of the last transaction that the sink with this id has committed.
   virtual std::string recover(const std::string& id) = 0;
-  // Writes an array of `count` structs in one transaction. `shipment` has its marker, and takes the rows that are
+  // Writes `count` structs that are `stride` bytes apart in one transaction. `shipment` has its marker, and takes the rows that are
   // refused.
-  virtual void commit(const void* rows, std::size_t count, Shipment& shipment) = 0;
+  virtual void commit(const void* rows, std::size_t count, std::size_t stride, Shipment& shipment) = 0;
   // Returns an object that tests whether the server can be reached.
   virtual std::shared_ptr<HealthProbe> make_health_probe() const = 0;
 };
