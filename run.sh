@@ -65,6 +65,7 @@ print_components() {
         runtime/parquet/*) echo component parquet ;;
         runtime/persist/*) echo component persist ;;
         runtime/s3/*) echo component s3 ;;
+        runtime/connectors/*/schemas*) echo component schemas ;;
         runtime/connectors/*kafka*) echo component kafka ;;
         runtime/connectors/*mqtt*) echo component mqtt ;;
         runtime/connectors/*postgres*) echo component postgres ;;
@@ -116,7 +117,7 @@ define_program() {
       kinds+=(libpq)
       options+=(-DPENSTOCK_BUILD_POSTGRES=ON)
     fi
-    if [[ $2 =~ kafka|mqtt|net ]]; then
+    if [[ $2 =~ kafka|mqtt|net|schemas ]]; then
       kinds+=(build)
       options+=(-DPENSTOCK_BUILD_CONNECTORS=ON)
     fi

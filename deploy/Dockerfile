@@ -11,7 +11,7 @@
 #
 # BASE can be any image of Debian 12.
 ARG BASE=debian:12
-# ON also builds penstock::net, kafka, mqtt and s3, which takes some minutes.
+# ON also builds penstock::net, kafka, mqtt, schemas and s3, which takes some minutes.
 ARG CONNECTORS=OFF
 
 # Debian's packages come first, because they change least often.

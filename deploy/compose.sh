@@ -44,7 +44,7 @@ choose_project() {
   export PENSTOCK_RESTART=${PENSTOCK_RESTART:-no}
   if [ -z "${PENSTOCK_COMPONENTS:-}" ]; then
     export PENSTOCK_COMPONENTS=
-    if project_mentions 'kafka|mqtt|net'; then PENSTOCK_COMPONENTS+=" connectors"; fi
+    if project_mentions 'kafka|mqtt|net|schemas'; then PENSTOCK_COMPONENTS+=" connectors"; fi
     if project_mentions parquet; then PENSTOCK_COMPONENTS+=" parquet"; fi
     if project_mentions s3; then PENSTOCK_COMPONENTS+=" s3"; fi
   fi

@@ -3,7 +3,7 @@
 # Runs each fuzz target for so many seconds with libFuzzer, AddressSanitizer and UndefinedBehaviorSanitizer. Prints its
 # executions and the edges of the code that it has covered. Fails if a target crashes, hangs or uses too much memory.
 #
-# Targets: frames scheduler client worker values lines csv options pieces state (default: all)
+# Targets: frames scheduler client worker values lines csv options pieces state avro (default: all)
 #
 # Installs missing packages and builds the targets in build/fuzz first. build/fuzz/runs/TARGET has the log, the inputs of
 # findings, and the corpus, from which the next run continues. When you have fixed a finding, give it a named test, and

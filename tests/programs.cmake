@@ -31,7 +31,7 @@ endif()
 # The unit tests spend little time in these libraries, so optimising them with sanitizers would take longer than it saves.
 option(PENSTOCK_TEST_UNITS_ONLY "Do not optimise the libraries that only the other tests need to be fast" OFF)
 foreach(name client stream_dashboard scheduler scheduler_options dashboard worker worker_options proto transport command_line
-             net kafka mqtt postgres parquet s3)
+             net kafka mqtt schemas postgres parquet s3)
   if(PENSTOCK_TEST_UNITS_ONLY AND TARGET penstock_${name})
     target_compile_options(penstock_${name} PRIVATE -O0)
   endif()

@@ -96,6 +96,8 @@ penstock_pkg_config(penstock-s3 penstock_s3 "Objects in S3 for Penstock"
 penstock_pkg_config(penstock-postgres penstock_postgres "PostgreSQL for Penstock"
   REQUIRES penstock-formats libpq LIBS -lpenstock_postgres)
 penstock_pkg_config(penstock-kafka penstock_kafka "Kafka for Penstock" REQUIRES penstock-runtime rdkafka LIBS -lpenstock_kafka)
+penstock_pkg_config(penstock-schemas penstock_schemas "Avro, Protobuf and Debezium for Penstock"
+  REQUIRES penstock-formats libcurl protobuf LIBS -lpenstock_schemas)
 penstock_pkg_config(penstock-mqtt penstock_mqtt "MQTT for Penstock"
   REQUIRES penstock-runtime libmosquitto libssl libcrypto LIBS -lpenstock_mqtt -lpenstock_tls)
 penstock_pkg_config(penstock-net penstock_net "TCP, HTTP and WebSocket for Penstock"

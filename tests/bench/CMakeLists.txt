@@ -93,6 +93,12 @@ if(PENSTOCK_BUILD_CLUSTER AND TARGET penstock::kafka AND TARGET penstock::format
   target_link_libraries(kafka_loop PRIVATE simdjson::simdjson)
 endif()
 
+find_library(PENSTOCK_AVRO_C avro)
+if(TARGET penstock::schemas AND PENSTOCK_AVRO_C)
+  penstock_program(schemas_bench schemas_bench.cpp)
+  target_link_libraries(schemas_bench PRIVATE penstock::schemas ${PENSTOCK_AVRO_C})
+endif()
+
 if(TARGET penstock::parquet)
   penstock_program(parquet_bench parquet_bench.cpp)
   target_link_libraries(parquet_bench PRIVATE penstock::parquet)

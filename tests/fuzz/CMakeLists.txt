@@ -18,6 +18,10 @@ set(options penstock_worker_options penstock_command_line penstock_transport abs
 set(pieces penstock::persist)
 set(state penstock::persist penstock::formats GTest::gmock)
 set(targets frames scheduler client worker values lines csv options pieces)
+if(TARGET penstock::schemas)
+  set(avro penstock::schemas)
+  list(APPEND targets avro)
+endif()
 
 if(PENSTOCK_SANITIZE MATCHES "fuzzer")
   add_library(fuzz_main OBJECT libfuzzer.cpp)

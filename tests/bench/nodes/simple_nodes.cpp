@@ -276,6 +276,7 @@ void add_joins() {
         }
       });
   timed_by("exchange", "exchange.sh");
+  timed_by("table, parse_avro, parse_change", "schemas.sh");
 }
 
 // One event in a hundred fails.

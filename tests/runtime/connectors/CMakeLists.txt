@@ -61,3 +61,12 @@ if(TARGET penstock::persist)
     DURABLE_RECEIVER="$<TARGET_FILE:durable_receiver>")
   add_dependencies(durable_sources_test durable_receiver)
 endif()
+
+if(TARGET penstock::schemas AND TARGET penstock::persist AND PENSTOCK_BUILD_CLUSTER)
+  penstock_test(schemas_test LABEL integration
+    SOURCES schemas/avro_test.cpp schemas/debezium_test.cpp schemas/kafka_tables_test.cpp schemas/protobuf_test.cpp
+            schemas/registry_test.cpp certificates.cpp mock_kafka.cpp ../../support/cluster_main.cpp
+    LIBRARIES penstock::penstock penstock::schemas penstock::kafka penstock::persist protobuf::libprotobuf PkgConfig::rdkafka
+              OpenSSL::Crypto)
+  target_compile_definitions(schemas_test PRIVATE PYTHON="${Python3_EXECUTABLE}" PEERS="${CMAKE_CURRENT_SOURCE_DIR}/peers")
+endif()
