@@ -40,7 +40,7 @@ GROUPS = {
     "Joins": "zip zip_latest combine_latest look_up union_with",
     "Sources": "from_iterable from_coroutine from_periodic from_queue filenames",
     "Sinks": "sink sink_to_vector sink_to_textfile",
-    "Event time": [], "Records": [], "Distributed": [], "Project": [], "Files": [],
+    "Event time": [], "Records": [], "Tables and schemas": [], "Distributed": [], "Project": [], "Files": [],
 }
 CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "Queue", "token": "Token",
         "failure": "ErrorPolicy", "origin": "origin_of", "error": "Exceptions", "interval": "Interval", "size": "Size", "log": "Log",
@@ -56,6 +56,9 @@ RECORDS = {"formats": "Records", "formats/from_csv": None, "formats/to_csv": Non
            "formats/to_jsonl": None, "formats/json": "parse_json and to_json", "formats/dead_letter_file": None,
            "formats/rolled": "rolled_by",
            "formats/times": "Dates and times", "formats/column": "Column and Key", "formats/record_error": "RecordError"}
+TABLES = {"table": None, "change": "Change", "decimal": "Decimal"}
+SCHEMAS = {"schemas": "Schemas", "schemas/registry": "Registry", "schemas/avro": "parse_avro and to_avro",
+           "schemas/protobuf": "parse_protobuf", "schemas/debezium": "parse_change and parse_row"}
 DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "distributed_event_time": "Event time on distributed streams", "distributed_keyed_process": "keyed_process on distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed", "transform_reduce": "transform_reduce",
                "broadcast": "Broadcast", "per_worker": "per_worker and per_thread", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",
                "named_task": "Named tasks", "dashboard": "Dashboard", "this_task": "Inside a task", "init": "init", "worker": "Worker"}
@@ -134,6 +137,10 @@ class Site:
         for name, title in {"parquet": "Parquet", "parquet/from_parquet": None, "parquet/to_parquet": None}.items():
             self.add(PARQUET / f"{name}.hpp", "Records", title)
         self.add(pathlib.Path("runtime/s3/include/penstock/s3.hpp"), "Records", "S3")
+        for name, title in TABLES.items():
+            self.add(RUNTIME / f"{name}.hpp", "Tables and schemas", title)
+        for name, title in SCHEMAS.items():
+            self.add(CONNECTORS.parent / f"{name}.hpp", "Tables and schemas", title)
         for name, title in DISTRIBUTED.items():
             folder = next(each for each in (CLIENT, WORKER, RUNTIME) if (ROOT / each / f"{name}.hpp").exists())
             self.add(folder / f"{name}.hpp", "Distributed", title)
