@@ -69,16 +69,16 @@ bool Burst::end_if_possible() {
   return true;
 }
 
-void Burst::emit_part(absl::FunctionRef<void(Delivery&)> emit) {
+void Burst::emit_part(absl::FunctionRef<void(Delivery&)> send) {
   if (is_busy_) return;
   begun_ = node_.loop()->now();
   const WriteBurst lines(node_.loop());
-  is_busy_ = !deliver(node_, {}, emit, [this] { is_busy_ = false; });
+  is_busy_ = !deliver(node_, {}, send, [this] { is_busy_ = false; });
 }
 
-void Burst::observe(Delivery& delivery, absl::FunctionRef<void(Delivery&)> emit, absl::AnyInvocable<void(bool)> then) {
+void Burst::observe(Delivery& delivery, absl::FunctionRef<void(Delivery&)> send, absl::AnyInvocable<void(bool)> then) {
   Delivery part;
-  emit(part);
+  send(part);
   if (part.immediate_success()) return then(false);
   std::move(part).finish([hold = delivery.hold(), then = std::move(then), life = node_.life(),
                           loop = node_.context().domain->shared_loop()](std::exception_ptr error) mutable {

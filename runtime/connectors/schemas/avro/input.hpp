@@ -82,9 +82,9 @@ class AvroInput {
     if (type.kind == AvroType::Kind::kString) return static_cast<void>(bytes());
     skip_other(type);
   }
-  // Bytes that are left show that the message has another schema than it says.
+  // Bytes that are left show that the message has another schema than it says. A line end does not, because shells and editors add one.
   void expect_end() const {
-    if (at_ != end_) refuse("bytes follow its last field");
+    if (at_ != end_ && rest() != "\n") refuse("bytes follow its last field");
   }
 
   // Counts one level of nesting while it exists.

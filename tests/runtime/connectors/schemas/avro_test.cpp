@@ -176,6 +176,7 @@ TEST_F(Avro, RefusesDamagedMessages) {
   for (std::size_t size = 0; size < whole.size(); ++size)
     EXPECT_THAT(parsed<Line>(schema, whole.substr(0, size)), IsBad("ends within a value")) << size;
   EXPECT_THAT(parsed<Line>(schema, whole + "x"), IsBad("bytes follow its last field"));
+  EXPECT_EQ(parsed<Line>(schema, whole + "\n"), R"({"item":"tea","count":300})");
   EXPECT_THAT(parsed<Line>(schema, number(1L << 60)), IsBad("ends within a value"));
   EXPECT_THAT(parsed<Line>(schema, number(-1)), IsBad("ends within a value"));
   EXPECT_THAT(parsed<Line>(schema, text("a") + number(2)), IsBad("no such index"));

@@ -80,7 +80,7 @@ class BaseTableNode : public Operator<BaseTableNode<In, Key, Row, K>, In, RowEve
       saved.numbers(latest.position);
     };
     rows_.saves(saved, keys, write, [&](const K& key) {
-      Latest latest{rows.read()};
+      Latest latest{rows.read(), 0, numbers_.take()};
       saved.numbers(latest.position);
       // Later changes would miss the row if the program had another key now.
       if (!are_same_keys(key, detail::key_of(key_, latest.row)))
@@ -94,7 +94,7 @@ class BaseTableNode : public Operator<BaseTableNode<In, Key, Row, K>, In, RowEve
     const auto pass_all = [this](Delivery& delivery) {
       for (const auto& [key, latest] : rows_)
         output_.upsert(
-            *this, key, [&row = latest->row](Row& to) { to = row; }, delivery);
+            *this, key, latest->number, [&row = latest->row](Row& to) { to = row; }, delivery);
     };
     if (deliver(*this, {}, pass_all, [this] { rebuild_->is_pending = false; })) rebuild_->is_pending = false;
   }
@@ -103,6 +103,7 @@ class BaseTableNode : public Operator<BaseTableNode<In, Key, Row, K>, In, RowEve
   struct Latest {
     Row row;
     std::int64_t position = 0;
+    RowNumber number = 0;
   };
 
   static bool are_same_keys(const K& a, const K& b) {
@@ -116,17 +117,20 @@ class BaseTableNode : public Operator<BaseTableNode<In, Key, Row, K>, In, RowEve
   template <class U>
   void upsert(U&& row, std::int64_t position, Delivery& delivery) {
     const K key = detail::key_of(key_, std::as_const(row));
+    RowNumber number = 0;
     if (const auto found = rows_.find(checked_key(key)); found != rows_.end()) {
       Latest& latest = found->second.change();
       latest.row = row;
       latest.position = position;
+      number = latest.number;
     } else {
       if (rows_.size() >= max_rows_) refuse_further_row(*this, rows_.size());
-      rows_.emplace(key, Latest{row, position});
+      number = numbers_.take();
+      rows_.emplace(key, Latest{row, position, number});
     }
     const WithTime untimed(delivery, kUntimed, delivery.origin());
     output_.upsert(
-        *this, key, [&row](Row& to) { to = std::forward<U>(row); }, delivery);
+        *this, key, number, [&row](Row& to) { to = std::forward<U>(row); }, delivery);
   }
 
   // Returns the row of an upsert, with the old values of the members that its message has left out.
@@ -159,9 +163,11 @@ class BaseTableNode : public Operator<BaseTableNode<In, Key, Row, K>, In, RowEve
   bool erase_key(const K& key, Delivery& delivery) {
     const auto found = rows_.find(key);
     if (found == rows_.end()) return false;
+    const RowNumber number = found->second->number;
+    numbers_.give_back(number);
     rows_.erase(found);
     const WithTime untimed(delivery, kUntimed, delivery.origin());
-    output_.erase(*this, key, delivery);
+    output_.erase(*this, key, number, delivery);
     return true;
   }
 
@@ -179,6 +185,7 @@ class BaseTableNode : public Operator<BaseTableNode<In, Key, Row, K>, In, RowEve
   const std::size_t max_rows_;
   const std::shared_ptr<Rebuild> rebuild_;
   KeyedState<K, Latest> rows_;
+  RowNumbers numbers_;
   std::int64_t truncated_at_ = 0;  // the position of the latest truncation
   RowOutput<K, Row> output_;
 };

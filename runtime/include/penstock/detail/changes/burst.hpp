@@ -26,12 +26,12 @@ class Burst {
 
   // Ends the burst, unless it is a rebuild or the nodes downstream are busy. Returns whether it has.
   bool end_if_possible();
-  // Calls emit(delivery) for the first part of the burst, which then goes on. It does nothing if the nodes downstream are busy.
-  void emit_part(absl::FunctionRef<void(Delivery&)> emit);
+  // Calls send(delivery) for the first part of the burst, which then goes on. It does nothing if the nodes downstream are busy.
+  void emit_part(absl::FunctionRef<void(Delivery&)> send);
   // While this is true, only drain() and the end of the stream can end the burst early.
   void set_awaits_snapshot(bool awaits) { awaits_snapshot_ = awaits; }
-  // Calls emit() with a part of the delivery. Calls then(has_failed) on the loop when the nodes downstream have finished that part.
-  void observe(Delivery& delivery, absl::FunctionRef<void(Delivery&)> emit, absl::AnyInvocable<void(bool)> then);
+  // Calls send() with a part of the delivery. Calls then(has_failed) on the loop when the nodes downstream have finished that part.
+  void observe(Delivery& delivery, absl::FunctionRef<void(Delivery&)> send, absl::AnyInvocable<void(bool)> then);
 
   // Call it before the node passes the end on.
   void at_end(Delivery& delivery);

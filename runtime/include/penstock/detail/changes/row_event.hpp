@@ -2,6 +2,7 @@
 // runtime/changes/README.md explains the design.
 #pragma once
 
+#include <cstddef>
 #include <exception>
 #include <memory>
 #include <optional>
@@ -13,10 +14,38 @@
 
 namespace penstock::detail {
 
+// A small number that stands for a key while the key has a row. The table() or the groups that a key comes from choose it. The
+// nodes after them use it as an index, which is faster than a search for the key.
+using RowNumber = std::size_t;
+
+// Gives out the numbers of one table, and reuses those of deleted rows.
+class RowNumbers {
+ public:
+  RowNumber take() {
+    if (free_.empty()) return next_++;
+    const RowNumber number = free_.back();
+    free_.pop_back();
+    return number;
+  }
+  void give_back(RowNumber number) { free_.push_back(number); }
+
+ private:
+  std::vector<RowNumber> free_;
+  RowNumber next_ = 0;
+};
+
+// Returns the entry of a row, and adds empty entries up to it if necessary.
+template <class Entry>
+Entry& entry_of_row(std::vector<Entry>& entries, RowNumber number) {
+  if (number >= entries.size()) entries.resize(number + 1);
+  return entries[number];
+}
+
 // Says which row a key has from now on. Without a row, the key has none, and may not have had one before either.
 template <class K, class Row>
 struct RowEvent {
   K key = {};
+  RowNumber number = 0;
   std::optional<Row> row = {};
 };
 
@@ -47,18 +76,20 @@ class RowOutput {
  public:
   // Passes on the row that fill(Row&) assigns.
   template <class Fill>
-  void upsert(Outlet<RowEvent<K, Row>>& outlet, const K& key, const Fill& fill, Delivery& delivery) {
+  void upsert(Outlet<RowEvent<K, Row>>& outlet, const K& key, RowNumber number, const Fill& fill, Delivery& delivery) {
     upsert_.key = key;
+    upsert_.number = number;
     fill(*upsert_.row);
     outlet.push_down(std::as_const(upsert_), delivery);
   }
-  void erase(Outlet<RowEvent<K, Row>>& outlet, const K& key, Delivery& delivery) {
+  void erase(Outlet<RowEvent<K, Row>>& outlet, const K& key, RowNumber number, Delivery& delivery) {
     deletion_.key = key;
+    deletion_.number = number;
     outlet.push_down(std::as_const(deletion_), delivery);
   }
 
  private:
-  RowEvent<K, Row> upsert_{K(), Row()};
+  RowEvent<K, Row> upsert_{K(), 0, Row()};
   RowEvent<K, Row> deletion_;
 };
 
@@ -70,7 +101,7 @@ class RowFilterNode : public Operator<RowFilterNode<K, Row, Predicate>, RowEvent
       : RowFilterNode::Operator(std::move(context), Stateless{"filter"}), predicate_(std::move(predicate)) {}
 
   void receive(const RowEvent<K, Row>& event, Delivery& delivery) {
-    const auto drop = [&] { this->push_down(RowEvent<K, Row>{event.key}, delivery); };
+    const auto drop = [&] { this->push_down(RowEvent<K, Row>{event.key, event.number}, delivery); };
     if (event.row && !call_or_drop([&] { return predicate_(*event.row); }, drop)) return drop();
     this->push_down(event, delivery);
   }
@@ -87,9 +118,9 @@ class RowMapNode : public Operator<RowMapNode<K, Row, Result, Function>, RowEven
       : RowMapNode::Operator(std::move(context), Stateless{"map"}), function_(std::move(function)) {}
 
   void receive(const RowEvent<K, Row>& event, Delivery& delivery) {
-    const auto drop = [&] { this->push_down(RowEvent<K, Result>{event.key}, delivery); };
+    const auto drop = [&] { this->push_down(RowEvent<K, Result>{event.key, event.number}, delivery); };
     if (!event.row) return drop();
-    const auto result = [&] { return RowEvent<K, Result>{event.key, function_(event.key, *event.row)}; };
+    const auto result = [&] { return RowEvent<K, Result>{event.key, event.number, function_(event.key, *event.row)}; };
     this->push_down(call_or_drop(result, drop), delivery);
   }
 

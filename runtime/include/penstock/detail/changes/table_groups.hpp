@@ -5,6 +5,7 @@
 #include <exception>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "penstock/detail/changes/reversible_sums.hpp"
 #include "penstock/detail/changes/row_event.hpp"
@@ -28,14 +29,14 @@ class TableGroupsNode : public Operator<TableGroupsNode<K, Row, GroupOf, ValueOf
         value_of_(std::move(value_of)) {}
 
   void receive(const RowEvent<K, Row>& event, Delivery& delivery) {
-    const auto drop = [&] { erase(event.key, delivery); };
+    const auto drop = [&] { erase(event.number, delivery); };
     if (!event.row) return drop();
     const auto look = [&] {
       const typename Aggregate::Value value = detail::invoke(value_of_, *event.row);
       return Share{&group_with(checked_key(detail::key_of(group_of_, *event.row))), value};
     };
     const Share now = call_or_drop(look, drop);
-    const Share before = std::exchange(shares_.try_emplace(event.key).first->second, now);
+    const Share before = std::exchange(entry_of_row(shares_, event.number), now);
     now.apply(1);
     if (before.group != nullptr) before.apply(-1);
     if (before.group != nullptr && before.group != now.group) pass_on(*before.group, delivery);
@@ -45,6 +46,7 @@ class TableGroupsNode : public Operator<TableGroupsNode<K, Row, GroupOf, ValueOf
  private:
   struct Group {
     const G* key = nullptr;
+    RowNumber number = 0;
     std::size_t rows = 0;
     Aggregate aggregate;
   };
@@ -60,16 +62,17 @@ class TableGroupsNode : public Operator<TableGroupsNode<K, Row, GroupOf, ValueOf
   };
 
   Group& group_with(const G& key) {
-    auto& entry = *groups_.try_emplace(key).first;
-    entry.second.key = std::addressof(entry.first);
-    return entry.second;
+    const auto [entry, is_new] = groups_.try_emplace(key);
+    if (is_new) {
+      entry->second.key = std::addressof(entry->first);
+      entry->second.number = numbers_.take();
+    }
+    return entry->second;
   }
 
-  void erase(const K& key, Delivery& delivery) {
-    const auto found = shares_.find(key);
-    if (found == shares_.end()) return;
-    const Share before = found->second;
-    shares_.erase(found);
+  void erase(RowNumber number, Delivery& delivery) {
+    if (number >= shares_.size() || shares_[number].group == nullptr) return;
+    const Share before = std::exchange(shares_[number], {});
     before.apply(-1);
     pass_on(*before.group, delivery);
   }
@@ -77,7 +80,8 @@ class TableGroupsNode : public Operator<TableGroupsNode<K, Row, GroupOf, ValueOf
   // A sum that does not fit fails without its row, which stays in the group. The group has no result until its sum fits again.
   void pass_on(const Group& group, Delivery& delivery) {
     if (group.rows == 0) {
-      output_.erase(*this, *group.key, delivery);
+      output_.erase(*this, *group.key, group.number, delivery);
+      numbers_.give_back(group.number);
       groups_.erase(groups_.find(*group.key));
       return;
     }
@@ -86,9 +90,9 @@ class TableGroupsNode : public Operator<TableGroupsNode<K, Row, GroupOf, ValueOf
       total.value = group.aggregate.result(group.rows);
     };
     try {
-      output_.upsert(*this, *group.key, fill, delivery);
+      output_.upsert(*this, *group.key, group.number, fill, delivery);
     } catch (const Error&) {
-      output_.erase(*this, *group.key, delivery);
+      output_.erase(*this, *group.key, group.number, delivery);
       note_rowless_error(*this);
       this->give_up(std::current_exception(), {}, delivery);
     }
@@ -97,7 +101,8 @@ class TableGroupsNode : public Operator<TableGroupsNode<K, Row, GroupOf, ValueOf
   const GroupOf group_of_;
   const ValueOf value_of_;
   KeyMap<G, Group> groups_;
-  KeyMap<K, Share> shares_;
+  RowNumbers numbers_;
+  std::vector<Share> shares_;  // by the numbers of the rows
   RowOutput<G, Total> output_;
 };
 
