@@ -29,7 +29,7 @@ bool Burst::is_rebuild() const {
 
 void Burst::begin() {
   flight_ = Flight(node_.graph());
-  begun_ = node_.loop()->now();
+  begun_ = node_.need_loop({}).now();
   look_later();
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "penstock/detail/graph/any_loop.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
@@ -35,7 +36,7 @@ void NodeBase::set_retry(ErrorPolicy::Retry retry) {
   // A pause needs a timer, and so a loop. The node cannot change in that way after persist().
   if (retry.pause > Duration::zero() || waits_out) {
     check_not_persisted(*this);
-    need_loop({});
+    need_any_loop(*this);
   }
   if (!retries && !is_careful()) return;  // the node has no Care, and needs none
   Care& care = need_care();
@@ -81,7 +82,8 @@ void NodeBase::after_pause(Duration pause, Loop::Callback then) {
   const Duration part = next_part_of(pause);
   if (part != pause && part != Duration::zero())
     then = [this, rest = pause - part, last = std::move(then)]() mutable { after_pause(rest, std::move(last)); };
-  loop()->call_at(loop()->now() + part, while_alive(std::move(then)));
+  Loop& on = need_loop({});
+  on.call_at(on.now() + part, while_alive(std::move(then)));
 }
 
 }  // namespace penstock::detail

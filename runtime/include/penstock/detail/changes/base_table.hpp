@@ -12,6 +12,7 @@
 
 #include "penstock/change.hpp"
 #include "penstock/detail/changes/row_event.hpp"
+#include "penstock/detail/graph/any_loop.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/state/keyed_state.hpp"
 
@@ -46,7 +47,7 @@ class BaseTableNode : public Operator<BaseTableNode<In, Key, Row, K>, In, RowEve
         key_(std::move(key)),
         max_rows_(max_rows),
         rebuild_(std::move(rebuild)) {
-    this->need_loop({});
+    need_any_loop(*this);
     rows_.load_in_any_order();
   }
 
