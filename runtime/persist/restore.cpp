@@ -63,6 +63,15 @@ std::string or_forget(const std::string& name, std::uint64_t flags) {
              : "give the node a new name and use " + option + ", which acts only once for each name";
 }
 
+// Returns the remedy for a table() that cannot use its saved rows.
+std::string how_to_read_again(const NodePlan& table, const std::set<std::string>& sources) {
+  std::string names = '"' + table.name + '"';
+  for (const std::string& source : sources) names += ", \"" + source + '"';
+  return "To read all changes of this table again, pass {.forget = {" + names +
+         "}}. Its sinks then follow. That option acts only once for each name, so rename these nodes if you have used "
+         "it before";
+}
+
 // A state outside shard 0 is stranded if it is older than the exchange without a key before its node. New shards would
 // take only the state of shard 0.
 bool is_stranded(const NodeState& state, const FileNodeHeader& stored) {
@@ -112,8 +121,8 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
   std::set<const NodeBase*> reading_again;
   // These nodes get all of their elements again, so their stored elements are not needed.
   std::set<const NodeBase*> wholly_again;
-  // These are the sources that continue from a saved position, and the nodes after them.
-  std::set<const NodeBase*> continuing;
+  // For each node, these are the names of the sources before it that continue from a saved position.
+  std::map<const NodeBase*, std::set<std::string>> continuing;
   std::set<const StoredNode*> read_again;
   // 1. Choose the stored state of each node, and compare their types and settings.
   for (NodePlan& plan : plans_) {
@@ -132,14 +141,16 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
           !plan.state.spec.mirrors_destination && (is_whole || !plan.state.spec.saves_overtaken))
         read_again.insert(std::exchange(chosen, nullptr));
     }
-    const auto is_continuing = [&](const NodePlan::Edge& edge) { return continuing.contains(edge.from); };
-    if (plan.inlets.empty() ? chosen != nullptr : std::ranges::any_of(plan.edges, is_continuing)) {
-      continuing.insert(plan.node);
-      if (plan.node->facts().keeps_rows && chosen == nullptr && !is_accepted(*plan.node, Risk::kLostInput))
-        problems_ +=
-            "\n" + plan.title() +
-            " has no saved rows, but its source continues, so it would lack the earlier changes. Give the table a "
-            "source with a new name, or add its source to .forget";
+    std::set<std::string>& sources = continuing[plan.node];
+    if (plan.inlets.empty() && chosen != nullptr) sources.insert(chosen->header.name);
+    for (const NodePlan::Edge& edge : plan.edges) {
+      if (edge.from != plan.node) sources.insert(continuing[edge.from].begin(), continuing[edge.from].end());
+    }
+    const bool needs_its_rows = plan.node->facts().keeps_rows && !sources.empty();
+    if (needs_its_rows && chosen == nullptr && !is_accepted(*plan.node, Risk::kLostInput)) {
+      problems_ += "\n" + plan.title() +
+                   " has no saved rows, but its source continues, so it would lack the earlier changes. " +
+                   how_to_read_again(plan, sources);
     }
     plan.state.context.is_forgotten = starts_afresh || (chosen == nullptr && is_forgotten(plan.name));
     if (chosen == nullptr) continue;
@@ -148,6 +159,8 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
     // A node whose name persist() has made up simply starts empty. For any other, the user must decide.
     if (!plan.is_named_by_user && plan.state.spec.shared_name.empty()) {
       chosen = nullptr;
+    } else if (needs_its_rows) {
+      problems_ += "\n" + plan.title() + " " + difference + ". " + how_to_read_again(plan, sources);
     } else {
       problems_ +=
           "\n" + plan.title() + " " + difference + ", or " + or_forget(chosen->header.name, chosen->header.flags);

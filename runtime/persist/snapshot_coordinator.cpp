@@ -370,7 +370,7 @@ void SnapshotCoordinatorImpl::give_up(const NodePlan& plan, const std::exception
   const Cause cause = cause_of(error);
   const std::string text =
       (cause == Cause::kWrongResult ? plan.title() + " has refused to continue: "
-       : cause == Cause::kElement   ? "an element of a finite job has failed in " + plan.title() + ": "
+       : cause == Cause::kElement   ? "an element has failed in " + plan.title() + ": "
                                     : "an element has failed in " + plan.title() + " because of an outage: ") +
       text_of_cause(error) + ". The sources stop. Fix the cause" +
       (cause == Cause::kElement ? " or give such elements up with on_error()" : "") +

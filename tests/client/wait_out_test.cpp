@@ -9,7 +9,6 @@
 #include <stdexcept>
 #include <vector>
 
-#include "penstock/table.hpp"
 #include "tests/client/local_cluster_case.hpp"
 #include "tests/runtime/temp_folder.hpp"
 
@@ -78,19 +77,6 @@ TEST_F(WaitOutAfterScatter, EndsAtASignalWithoutSkippingTheElement) {
   });
   EXPECT_NE(run(numbers), 0);
   EXPECT_EQ(results, std::vector{1});
-}
-
-TEST_F(WaitOutAfterScatter, AndATableLetALocalStreamJoinTheResults) {
-  const auto same = [](int x) { return x; };
-  const Stream<int> local;
-  const auto right = local.map(same).on_error(ErrorPolicy::wait_out()).table(same);
-  const auto left = scattered.map(uneven).gather().on_error(ErrorPolicy::wait_out()).table(same);
-  const auto pairs = left.join(right, same).changes().sink_to_vector();
-  emit(1, 3);
-  local.emit(2);
-  source.drain();
-  ASSERT_EQ(pairs.values().size(), 1U);
-  EXPECT_EQ(pairs.values().front().row, std::pair(2, 2));
 }
 
 TEST_F(WaitOutAfterScatter, StillRefusesToRetryOtherErrors) {

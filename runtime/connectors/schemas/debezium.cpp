@@ -18,7 +18,8 @@ using detail::ChangeHead;
 using Role = EnvelopeField::Role;
 
 constexpr const char* kNoEvent =
-    "it is no event of Debezium, which has the fields op, before and after. If each message is a row, use parse_row()";
+    "the message is not a Debezium event, which has the fields op, before and after. If each message is a row, use "
+    "parse_row()";
 
 std::uint32_t all_members_of(const Shape& shape) {
   return static_cast<std::uint32_t>((std::uint64_t{1} << shape.member_count) - 1);

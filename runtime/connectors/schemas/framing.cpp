@@ -21,7 +21,7 @@ std::string_view bytes_of(const KafkaMessage& message, MessagePart part) {
     if (message.tombstone) throw Mismatch{"the message is a tombstone. Use parse_row(), or filter() tombstones out"};
     return message.value;
   }
-  if (!message.key) throw Mismatch{"the message is a tombstone without a key"};
+  if (!message.key) throw Mismatch{"the message deletes a row, but has no key that says which one"};
   return *message.key;
 }
 
@@ -45,7 +45,8 @@ std::optional<Frame> frame_of(const KafkaMessage& message, MessagePart part) {
 void refuse_unframed(const KafkaMessage& message, MessagePart part) {
   throw Mismatch{std::string(part == MessagePart::kKey ? "the key " : "the value ") +
                  detail::quoted_start(bytes_of(message, part)) +
-                 " has no id of a schema, so no serializer of a schema registry has written it"};
+                 " has no id of a schema, which Avro and Protobuf need. Only parse_change() and parse_row() also read "
+                 "JSON objects"};
 }
 
 }  // namespace penstock::schemas

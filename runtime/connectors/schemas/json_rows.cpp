@@ -68,7 +68,7 @@ std::uint32_t read_json_row(std::string_view json, const Shape& shape, void* row
     try {
       if (std::string doubt = bindings[i].doubt(names, "the object"); !doubt.empty()) throw Mismatch{std::move(doubt)};
       if (!bindings[i].column && !is_optional)
-        throw Mismatch{"the key is missing. To allow that, make the member a std::optional"};
+        throw Mismatch{"the field is missing. To allow that, make the member a std::optional"};
       read_json_member(value, member.shape(), static_cast<char*>(row) + member.offset);
     } catch (Mismatch& mismatch) {
       mismatch.within(member.name);

@@ -69,12 +69,26 @@ WrongResult wrong_result(Risk risk, const std::string& problem) {
           risk != Risk::kLate};
 }
 
+namespace {
+
+// A table() that has missed a change stays wrong. Without a source, the caller of emit() gets the error and can repeat the change.
+bool is_between_source_and_table(NodeBase& node) {
+  if (!node.facts().keeps_rows && !output_of(node, kOnlyStreams).keeps_rows) return false;
+  const auto is_source = [](const NodePtr& each) { return each->as_source() != nullptr; };
+  return node.as_source() != nullptr || std::ranges::any_of(nodes_before(node, kOnlyStreams), is_source);
+}
+
+}  // namespace
+
 void note_unhandled_error(NodeBase& node, const std::exception_ptr& error) {
   // A source that has failed has lost nothing, because it continues at its next start().
   const SourceControl* const source = node.as_source();
-  if ((source != nullptr && source->has_failed()) || node.graph()->has_failed() || !is_in_finite_job(node)) return;
+  if ((source != nullptr && source->has_failed()) || node.graph()->has_failed()) return;
+  const bool spoils_table = is_between_source_and_table(node);
+  if (!spoils_table && !is_in_finite_job(node)) return;
   node.graph()->set_failed();
   if (node.snapshotter() != nullptr) node.snapshotter()->element_is_lost(error);
+  if (spoils_table) stop_job(node);
 }
 
 void stop_job(NodeBase& node) {

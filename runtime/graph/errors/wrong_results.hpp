@@ -46,7 +46,7 @@ inline void refuse_unless_accepted(const NodeBase& node, Risk risk, const std::s
 }
 
 // Call it for an error that no policy has handled. If all sources of the graph are finite, the job then publishes no
-// result at its end, and saves no further snapshot. A live job continues without the element.
+// result at its end, and saves no further snapshot. A live job continues without the element, unless a table() lacks it.
 void note_unhandled_error(NodeBase& node, const std::exception_ptr& error);
 
 // Call it for a WrongResult that concerns more than one element. It stops all sources, also those of a live job.

@@ -23,8 +23,9 @@
 // - key: a function of the row or a pointer to a member, which gives its primary key. That needs std::hash and ==, or <.
 // - options.max_rows: the number of rows that the table can store. Default: 10 million.
 //
-// Errors: throws Error for invalid options. If a function throws, the error policy (failure.hpp) of its node applies, and the
-// row is missing from that node's table until it changes again. A row beyond max_rows fails with an outage (error.hpp).
+// Errors: throws Error for invalid options. If a change fails before the table and no policy (failure.hpp) handles that,
+// the sources stop, and the next run reads it again. If a later function throws, the policy of its node applies, and the row is
+// missing from that node's table until it changes again. A row beyond max_rows fails with an outage (error.hpp).
 //
 // Thread safety: a table needs a loop, and takes default_loop() if the graph has none. All functions run there.
 //

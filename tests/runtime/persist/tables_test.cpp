@@ -132,10 +132,37 @@ TEST_F(ChangedTables, AreRefusedWithoutTheirRowsUnlessTheirSourceBeginsAgain) {
   Results results;
   run_with_source(3, "rows", results);
   EXPECT_EQ(results.size(), 3U);
-  EXPECT_THAT(run_with_source(3, "rows", results, {.forget = {"rows"}}), HasSubstr("would lack the earlier changes"));
+  EXPECT_THAT(run_with_source(3, "rows", results, {.forget = {"rows"}}), HasSubstr(R"({.forget = {"rows", "in"}})"));
   EXPECT_THAT(run_with_source(3, "other", results, {.forget = {"rows"}}), HasSubstr("would lack the earlier changes"));
   EXPECT_EQ(run_with_source(1, "rows", results, {.forget = {"in", "rows"}}), "nothing was refused");
   EXPECT_EQ(results, (Results{{"row 0", ""}}));
+}
+
+TEST_F(ChangedTables, StopALiveJobBeforeAChangeThatFails) {
+  const persist_tests::LoggedProblems log;
+  const auto body = [](Emitter<long> out) -> asio::awaitable<void> {
+    for (long next = out.position_or(0L); next < 100; ++next) {
+      co_await out.pause(1s);
+      co_await out.emit(next);
+      out.position(next + 1);
+    }
+  };
+  Results results;
+  const auto run_with = [&](long bad, bool is_persisted) {
+    VirtualLoop loop;
+    const auto in = from_coroutine<long>(body, {.loop = loop}).named("in");
+    const auto parse = [bad](long id) { return id != bad ? Order{.id = id} : throw std::runtime_error("unreadable"); };
+    const auto describe = [](const Order& order) { return std::pair(std::to_string(order.id), ""); };
+    copy_to(results, "row", in.map(parse).table(&Order::id).named("rows"), describe);
+    if (is_persisted) in.persist("state.db", {.every = 3s});
+    return run(in);
+  };
+  for (const bool is_persisted : {false, true, true}) {
+    EXPECT_EQ(run_with(20, is_persisted), 1);
+    EXPECT_LT(results.size(), 25U);
+  }
+  EXPECT_EQ(run_with(-1, true), 0);
+  EXPECT_EQ(results.size(), 100U);
 }
 
 TEST_F(ChangedTables, RefuseAnotherKey) {

@@ -97,6 +97,21 @@ TEST_F(Registries, RegisterOnlyASchemaThatTheSubjectLacks) {
   EXPECT_THAT(outcome_of([&] { return to_avro(1.5, registry.subject("numbers")); }), is_outage("incompatible"));
 }
 
+TEST_F(Registries, ServeAJoinOfALocalTableWithOneFromWorkers) {
+  const Client client = Client::local({.workers = 1, .dashboard = false});
+  const auto same = [](long x) { return x; };
+  const Stream<KafkaMessage> local;
+  const Stream<KafkaMessage> remote;
+  const auto right = local.map(parse_avro<long>, registry).on_error(ErrorPolicy::wait_out()).table(same);
+  const auto left = remote.scatter(client).map(parse_avro<long>, registry).gather().table(same);
+  const auto pairs = left.join(right, same).changes().sink_to_vector();
+  remote.emit(seven);
+  local.emit(seven);
+  remote.drain();
+  ASSERT_EQ(pairs.values().size(), 1U);
+  EXPECT_EQ(pairs.values().front().row, std::pair(7L, 7L));
+}
+
 TEST_F(Registries, TravelToWorkerProcessesWhichWaitOutAnOutage) {
   const LoggedProblems log;
   const Client client = Client::local({.workers = 2, .dashboard = false});
