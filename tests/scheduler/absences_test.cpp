@@ -110,6 +110,7 @@ TEST_F(Absences, OfAWorkerBlameNoTaskThatALateReportDoesNotName) {
     cut_worker(id);
     after(20s);
     worker_exited("w" + std::to_string(id), 9, {});
+    actions();
     add_worker(id + 1);
     actions();
   }
