@@ -97,8 +97,8 @@ class Site {
 
   std::unique_ptr<kafka::Transactions> client() {
     if (!real_) return std::make_unique<ModelClient>(model_);
-    return kafka::make_transactions(
-        std::make_shared<detail::KafkaSinkSetup>(detail::KafkaSinkSetup{topic_, {.brokers = real_->addresses()}}));
+    return kafka::make_transactions(std::make_shared<detail::KafkaSinkSetup>(
+        detail::KafkaSinkSetup{topic_, {.brokers = real_->addresses(), .exactly_once = true}}));
   }
 
   // Writes `values` in a run that has this state file.

@@ -19,6 +19,7 @@ struct KafkaTransactions : ::testing::Test {
 
   std::unique_ptr<kafka::Transactions> start(KafkaSinkOptions options = {}) {
     options.brokers = kafka.addresses();
+    options.exactly_once = true;
     auto client = kafka::make_transactions(
         std::make_shared<detail::KafkaSinkSetup>(detail::KafkaSinkSetup{"t", std::move(options)}));
     init(*client);

@@ -23,8 +23,8 @@ template <class K, class Row, class GroupOf, class ValueOf, class Aggregate, cla
 class TableGroupsNode : public Operator<TableGroupsNode<K, Row, GroupOf, ValueOf, Aggregate, G, Total>,
                                         RowEvent<K, Row>, RowEvent<G, Total>> {
  public:
-  TableGroupsNode(NodeContext context, const char* kind, GroupOf group_of, ValueOf value_of)
-      : TableGroupsNode::Operator(std::move(context), Stateless{kind}),
+  TableGroupsNode(const NodeContext& context, const char* kind, GroupOf group_of, ValueOf value_of)
+      : TableGroupsNode::Operator(context, Stateless{kind}),
         group_of_(std::move(group_of)),
         value_of_(std::move(value_of)) {}
 
