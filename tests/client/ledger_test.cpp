@@ -5,7 +5,10 @@
 #include <cstdint>
 #include <map>
 #include <random>
+#include <set>
 #include <vector>
+
+#include "client/core/submissions.hpp"
 
 namespace penstock::client {
 namespace {
@@ -20,6 +23,24 @@ std::vector<TaskId> left_in(Ledger<int>& ledger) {
   std::vector<TaskId> ids;
   ledger.for_each([&](TaskId id, int) { ids.push_back(id); });
   return ids;
+}
+
+TEST(Submissions, KeepNoMemoryOfThoseThatEndAfterAnUnfinishedOne) {
+  Submissions sent;
+  ASSERT_EQ(sent.next_id(), SendId{1});
+  sent.add({TaskId{7}, {}});
+  std::set<const Submission*> places;
+  for (int i = 0; i < 100'000; ++i) {
+    const SendId id = sent.next_id();
+    sent.add({TaskId{8}, {}});
+    places.insert(sent.find(id));
+    sent.take(id);
+  }
+  EXPECT_LT(places.size(), 1000U);
+  EXPECT_EQ(sent.find(SendId{0}), nullptr);
+  EXPECT_EQ(sent.find(SendId{2}), nullptr);
+  EXPECT_EQ(sent.take(SendId{1}).task, TaskId{7});
+  EXPECT_TRUE(sent.empty());
 }
 
 TEST(Ledger, GivesAscendingIds) {
