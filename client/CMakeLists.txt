@@ -14,6 +14,7 @@ penstock_public_library(penstock_client
   driver_tasks.cpp
   driver_waits.cpp
   fetcher.cpp
+  first_settled.cpp
   own_program.cpp
   plans.cpp
   processes/repeated_calls.cpp

@@ -1,5 +1,6 @@
 #include "penstock/detail/cell.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <optional>
 #include <thread>
@@ -76,7 +77,7 @@ void Cell::settle(Outcome outcome) {
     const MutexLock lock(rare->mutex);
     rare->settled.notify_all();
     for (auto& waiting : std::exchange(rare->firsts, {})) {
-      if (!waiting.first->is_told())
+      if (!waiting.first->is_over())
         last = new Watch{[waiting = std::move(waiting)] { waiting.first->tell(waiting.second); }, last};
     }
   }
@@ -105,16 +106,20 @@ void Cell::watch(Watcher watcher) {
 
 void Cell::watch(const std::shared_ptr<FirstSettled>& first, std::size_t index) {
   if (!settled() && cluster_stayed_in_parent()) settle_after_fork();
+  const std::uint64_t series = first->series();
   if (!settled()) {
     Rare& own = rare();
     const MutexLock lock(own.mutex);
     // The list is swept before it grows, and is then at most half full, so that the sweeps cost little for each entry.
     if (auto& all = own.firsts; all.size() == all.capacity()) {
-      std::erase_if(all, [](const auto& waiting) { return waiting.first->is_told(); });
+      std::erase_if(all, [](const auto& waiting) { return waiting.first->is_over(); });
       all.reserve(2 * all.size());
     }
     if (!settled()) {
-      own.firsts.emplace_back(first, index);
+      // Several threads may take turns in waiting for this cell.
+      const auto is_same = [&first](const auto& waiting) { return waiting.first == first; };
+      if (series == 0 || std::ranges::none_of(own.firsts, is_same)) own.firsts.emplace_back(first, index);
+      if (series != 0) last_series_.store(series, std::memory_order_relaxed);
       return;
     }
   }

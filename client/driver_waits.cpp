@@ -1,5 +1,5 @@
 // Lets a thread that waits for a task read the client's connection itself. That saves the hand-offs to the poller's thread
-// and back, which take about a third of the time of a short task.
+// and back.
 #include <chrono>
 #include <memory>
 #include <utility>

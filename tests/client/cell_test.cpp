@@ -9,6 +9,8 @@
 #include <thread>
 #include <vector>
 
+#include "penstock/detail/task_port.hpp"
+
 namespace penstock::detail {
 namespace {
 
@@ -89,6 +91,43 @@ TEST(Cell, ForgetsTheWaitsThatAnotherCellHasEnded) {
   EXPECT_LE(std::ranges::count(waits, false, [](const auto& wait) { return wait.expired(); }), 2);
   pending.settle({"done", nullptr, {}});
   EXPECT_EQ(sum, 1000U);
+}
+
+TEST(Cell, StoresEachSeriesOfWaitsOnce) {
+  Cell pending;
+  const auto mine = std::make_shared<FirstSettled>();
+  const auto yours = std::make_shared<FirstSettled>();
+  int told = 0;
+  for (int i = 0; i < 1000; ++i) {
+    for (const auto& series : {mine, yours}) {
+      series->expect([&told](std::size_t /*index*/) { ++told; });
+      EXPECT_FALSE(pending.will_tell(*series));
+      pending.watch(series, 0);
+      EXPECT_TRUE(pending.will_tell(*series));
+    }
+  }
+  EXPECT_EQ(mine.use_count(), 2);
+  EXPECT_EQ(yours.use_count(), 2);
+  pending.settle({"done", nullptr, {}});
+  EXPECT_EQ(told, 2);
+  EXPECT_FALSE(pending.will_tell(*yours));
+}
+
+// The cells move to other indices between the waits, and a cell of an earlier wait settles during each one.
+TEST(Cell, AWaitForTheFirstReturnsOnlyACellThatHasSettled) {
+  std::vector<CellPtr> cells(400);
+  for (CellPtr& cell : cells) cell = std::make_shared<Cell>();
+  while (cells.size() > 2) {
+    const CellPtr forgotten = cells.front();
+    cells.erase(cells.begin());
+    const std::size_t next = cells.size() / 2;
+    const std::jthread settler([forgotten, cell = cells[next]] {
+      forgotten->settle({});
+      cell->settle({});
+    });
+    ASSERT_EQ(wait_for_first_cell({}, cells.size(), [&cells](std::size_t i) -> Cell& { return *cells[i]; }), next);
+    cells.erase(cells.begin() + static_cast<std::ptrdiff_t>(next));
+  }
 }
 
 // Two threads settle the cell, two watch it and two wait for it, all at the same time.

@@ -229,16 +229,21 @@ bool wait_for(const std::vector<Future<T>>& futures, Interval time) {
 
 namespace detail {
 
+template <class T>
+void check_not_empty(const std::vector<Future<T>>& futures) {
+  if (futures.empty()) throw Error("wait_first(): the vector of futures is empty");
+}
+
 // Calls then(index) once, with the index of the first future that settles.
 template <class T>
 void when_first(const std::vector<Future<T>>& futures, std::function<void(std::size_t)> then) {
-  if (futures.empty()) throw Error("wait_first(): the vector of futures is empty");
+  check_not_empty(futures);
   const auto first = std::make_shared<FirstSettled>(std::move(then));
   // Most calls find a finished task, and need no watchers.
   for (std::size_t i = 0; i < futures.size(); ++i) {
     if (futures[i].cell_pointer()->settled()) return first->tell(i);
   }
-  for (std::size_t i = 0; i < futures.size() && !first->is_told(); ++i) futures[i].cell_pointer()->watch(first, i);
+  for (std::size_t i = 0; i < futures.size() && !first->is_over(); ++i) futures[i].cell_pointer()->watch(first, i);
 }
 
 // Calls then() when all futures have settled.
@@ -256,17 +261,9 @@ void when_all(const std::vector<Future<T>>& futures, std::function<void()> then)
 
 template <class T>
 std::size_t wait_first(const std::vector<Future<T>>& futures) {
-  struct First {
-    std::size_t index = 0;
-    detail::Cell found;
-  };
-  const auto first = std::make_shared<First>();
-  detail::when_first(futures, [first](std::size_t index) {
-    first->index = index;
-    first->found.settle({});
-  });
-  detail::wait_for_cell(futures.front().port(), first->found);
-  return first->index;
+  detail::check_not_empty(futures);
+  return detail::wait_for_first_cell(futures.front().port(), futures.size(),
+                                     [&futures](std::size_t i) -> detail::Cell& { return *futures[i].cell_pointer(); });
 }
 
 // Waits for all tasks without blocking. Completes with void(std::exception_ptr).

@@ -43,20 +43,32 @@ inline TimePoint end_after(Interval time) { return std::chrono::steady_clock::no
 
 class Cell;
 
-// Waits for the first of several cells. The others forget it soon afterwards, even if they never settle.
+// Waits for the first of several cells. The others forget it soon after its end, even if they never settle. Thread-safe.
 class FirstSettled {
  public:
-  explicit FirstSettled(absl::AnyInvocable<void(std::size_t)> then) : then_(std::move(then)) {}
+  using Then = absl::AnyInvocable<void(std::size_t)>;
 
-  bool is_told() const { return is_told_.load(std::memory_order_relaxed); }
-  // Only the first call passes its index on.
-  void tell(std::size_t index) {
-    if (!is_told_.exchange(true)) std::exchange(then_, nullptr)(index);
-  }
+  // This one serves a single wait, and ends with it.
+  explicit FirstSettled(Then then) { expect(std::move(then)); }
+  // This one serves a series of waits, until end(). So a cell that is part of many of them must be told of it only once.
+  FirstSettled();
+  FirstSettled(const FirstSettled&) = delete;
+  FirstSettled& operator=(const FirstSettled&) = delete;
+  ~FirstSettled() { delete then_.load(); }
+
+  // Begins the next wait of a series. A cell of an earlier wait may end it too.
+  void expect(Then then) { delete then_.exchange(new Then(std::move(then))); }
+  // Only the first call in each wait passes its index on.
+  void tell(std::size_t index);
+  void end() { is_over_.store(true, std::memory_order_relaxed); }
+  bool is_over() const { return is_over_.load(std::memory_order_relaxed); }
+  // Returns a number that no other series has, or 0 for a single wait.
+  std::uint64_t series() const { return series_; }
 
  private:
-  absl::AnyInvocable<void(std::size_t)> then_;
-  std::atomic<bool> is_told_{false};
+  const std::uint64_t series_ = 0;
+  std::atomic<Then*> then_{nullptr};
+  std::atomic<bool> is_over_{false};
 };
 
 // The outcomes of consecutive elements of a stream. It has either the values of all of them, or parts.
@@ -120,6 +132,10 @@ class Cell {
   void watch(Watcher watcher);
   // Calls first->tell(index) instead.
   void watch(const std::shared_ptr<FirstSettled>& first, std::size_t index);
+  // Whether the cell is unsettled, and an earlier wait of this series has watched it. False may also mean "unknown".
+  bool will_tell(const FirstSettled& first) const {
+    return first.series() != 0 && last_series_.load(std::memory_order_relaxed) == first.series() && !settled();
+  }
 
   // Notes that the outcome of this cell depends on `other`, so that cancelling this one also cancels the other.
   void follow(const std::shared_ptr<Cell>& other);
@@ -173,6 +189,7 @@ class Cell {
   std::atomic<bool> is_excused_{false};
   std::atomic<Watch*> watches_{nullptr};  // a list, the newest first
   mutable std::atomic<Rare*> rare_{nullptr};
+  std::atomic<std::uint64_t> last_series_{0};  // the series of waits that has watched this cell last
 };
 
 using CellPtr = std::shared_ptr<Cell>;
