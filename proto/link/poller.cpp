@@ -189,7 +189,7 @@ class PollingThread {
   void run() {
     while (wait()) {
       finish();
-      for (int i = 0; i < kBeforeDeferred && !deferred.empty() && look(); ++i) finish();
+      finish_before_deferred([] { return false; });
       // The thread that the message has woken may answer at once, so wait briefly for that. A deferred read makes gRPC
       // send a window update, and the answer would have to wait behind it.
       if (!deferred.empty() && is_hurried(Clock::now()) && look_until(yield() + kForAnswer)) finish();
@@ -221,6 +221,8 @@ class PollingThread {
         has_turn = loan_.wait_for_turn();
         continue;
       }
+      finish_before_deferred(is_done);
+      if (is_done()) break;
       finish_deferred();
       const Clock::time_point begin = Clock::now();
       if (look_until(begin + kSoon, is_done) || loan_.let_sleep([&] { return sleep(begin); })) finish();
@@ -305,6 +307,11 @@ class PollingThread {
   }
 
   void finish() { static_cast<Operation*>(tag_)->finish(ok_); }
+
+  // Handles a few operations that are complete already. They may pass a message on, which is more urgent than a new read.
+  void finish_before_deferred(absl::FunctionRef<bool()> is_done) {
+    for (int i = 0; i < kBeforeDeferred && !deferred.empty() && !is_done() && look(); ++i) finish();
+  }
 
   void finish_deferred() {
     while (!deferred.empty()) {
