@@ -128,6 +128,7 @@ penstock_public_library(penstock_runtime
   loop/blocking_threads.cpp
   loop/concurrency_check.cpp
   loop/coroutine.cpp
+  loop/coroutine_pool.cpp
   loop/exit_status.cpp
   loop/interrupts.cpp
   loop/interval.cpp

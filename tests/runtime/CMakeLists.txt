@@ -1,7 +1,7 @@
 # Nodes with one input.
 penstock_test(nodes_test LABEL unit
   SOURCES
-    accumulate_test.cpp aggregates_test.cpp buffer_test.cpp collect_test.cpp concat_test.cpp debounce_test.cpp
+    accumulate_test.cpp aggregates_test.cpp buffer_test.cpp collect_test.cpp concat_test.cpp coroutine_pool_test.cpp debounce_test.cpp
     delay_test.cpp exchange_test.cpp filter_test.cpp flatten_test.cpp frequencies_test.cpp key_map_test.cpp keyed_accumulate_test.cpp keyed_process_test.cpp latest_test.cpp
     look_up_test.cpp map_test.cpp map_async_test.cpp map_batches_test.cpp map_blocking_test.cpp per_worker_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
     partition_unique_test.cpp pluck_test.cpp rate_limit_test.cpp remove_test.cpp scan_test.cpp sink_test.cpp

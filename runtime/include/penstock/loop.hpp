@@ -42,6 +42,7 @@ namespace detail {
 template <class F>
 class WhileAlive;
 class NodeLife;
+class CoroutinePool;
 
 // The waiting timers of one node, in a linked list that its loop keeps. They point to this object, so it must outlive
 // them.
@@ -160,6 +161,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
 
  private:
   friend detail::NodeLife;
+  friend detail::CoroutinePool;
   class Timers;
   class Waits;
 
@@ -169,6 +171,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   const detail::Owned<Timers> timers_;
   const std::shared_ptr<Waits> waits_;
   std::atomic<std::uint64_t> thread_;  // the one that ran it last: detail/fork.hpp
+  std::weak_ptr<detail::CoroutinePool> coroutines_;
   std::once_flag context_once_;
   detail::Owned<asio::execution_context> context_;
 };

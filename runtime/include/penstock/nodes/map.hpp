@@ -108,10 +108,10 @@ class AwaitingNode : public Operator<AwaitingNode<T, R, Out>, T, Out> {
     auto self = this->life()->pin();
     if (queue_.empty() || !self) return;
     // Keeps the graph and the node, which owns the function and its argument, while the coroutine runs.
-    spawn(*this->loop(), run_function(this),
-          [running = WhileRunning<AwaitingNode>(*this, std::move(self))](std::exception_ptr error) mutable {
-            running.over([&](AwaitingNode& node) { node.ran_front(std::move(error)); });
-          });
+    spawn_in_pool(*this->loop(), run_function(this),
+                  [running = WhileRunning<AwaitingNode>(*this, std::move(self))](std::exception_ptr error) mutable {
+                    running.over([&](AwaitingNode& node) { node.ran_front(std::move(error)); });
+                  });
   }
 
   void ran_front(std::exception_ptr error) {

@@ -95,12 +95,13 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
     auto self = this->life()->pin();
     if (!self) return;
     // Keeps the graph and the node, which owns the function and its argument, while the coroutine runs.
-    spawn(*this->loop(), run_function(this, &item),
-          [running = WhileRunning<MapAsyncNode>(*this, std::move(self)), &item](std::exception_ptr error) mutable {
-            if (error) item.error = std::move(error);
-            item.done = true;
-            running.over([](MapAsyncNode& node) { node.send_results(); });
-          });
+    spawn_in_pool(
+        *this->loop(), run_function(this, &item),
+        [running = WhileRunning<MapAsyncNode>(*this, std::move(self)), &item](std::exception_ptr error) mutable {
+          if (error) item.error = std::move(error);
+          item.done = true;
+          running.over([](MapAsyncNode& node) { node.send_results(); });
+        });
   }
 
   static asio::awaitable<void> run_function(MapAsyncNode* self, Item* item) {

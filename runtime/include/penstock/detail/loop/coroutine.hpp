@@ -12,7 +12,10 @@ namespace penstock::detail {
 
 // Runs a coroutine on the loop, then calls done(error). If the loop ends first, `done` is destroyed without a call.
 // `slot` can cancel the coroutine.
-void spawn(Loop& loop, asio::awaitable<void> body, Loop::Done done, asio::cancellation_slot slot = {});
+void spawn(Loop& loop, asio::awaitable<void> body, Loop::Done done, asio::cancellation_slot slot);
+// Works like spawn(), but costs far less if many short coroutines follow each other. They begin in the order of the
+// calls, and cannot be cancelled. Call it on the loop's thread.
+void spawn_in_pool(Loop& loop, asio::awaitable<void> body, Loop::Done done);
 
 // Continues a coroutine that waits in suspend(). Use it on the loop's thread only.
 class Wait {
