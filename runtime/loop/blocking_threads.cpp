@@ -19,21 +19,31 @@ namespace penstock {
 
 // The queue of jobs and its threads. A thread starts only if no idle one can take a job. Each thread owns the pool too,
 // because a function may destroy the BlockingThreads. Thread-safe.
+//
+// Waking a thread costs more than a short job. So only one thread is woken at a time, and that one wakes the next before it
+// begins its own job, if further jobs are left.
 struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
   explicit Pool(std::size_t threads) : most_threads(threads) {}
 
   // Throws std::system_error, and leaves `job` alone, if there is no thread to run it.
   void add(Loop::Callback& job) {
-    const detail::MutexLock lock(mutex);
+    const auto self = shared_from_this();
+    detail::UniqueLock lock(mutex);
     try {
-      if (jobs.size() >= idle && running.size() < most_threads)
-        running.emplace_back([self = shared_from_this()] { self->serve(); });
+      if (jobs.size() >= idle && running.size() < most_threads) running.emplace_back([self] { self->serve(); });
     } catch (const std::system_error&) {
       // If another thread exists, it runs the job later.
       if (running.empty()) throw;
     }
     jobs.push_back(std::move(job));
-    changed.notify_one();
+    const bool wakes = claims_wake_up();
+    lock.unlock();
+    if (wakes) changed.notify_one();
+  }
+
+  // Returns whether the caller must wake a thread.
+  bool claims_wake_up() PENSTOCK_REQUIRES(mutex) {
+    return !jobs.empty() && idle > 0 && !std::exchange(is_waking, true);
   }
 
   void serve() {
@@ -43,12 +53,18 @@ struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
   // Waits for a job. Returns null when the pool is closed.
   Loop::Callback next() {
     detail::UniqueLock lock(mutex);
-    ++idle;
-    changed.wait(lock.native(), [this]() PENSTOCK_REQUIRES(mutex) { return is_closed || !jobs.empty(); });
-    --idle;
+    while (!is_closed && jobs.empty()) {
+      ++idle;
+      changed.wait(lock.native());
+      --idle;
+      is_waking = false;
+    }
     if (is_closed) return nullptr;
     Loop::Callback job = std::move(jobs.front());
     jobs.pop_front();
+    const bool wakes = claims_wake_up();
+    lock.unlock();
+    if (wakes) changed.notify_one();
     return job;
   }
 
@@ -75,6 +91,7 @@ struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
   std::deque<Loop::Callback> jobs PENSTOCK_GUARDED_BY(mutex);
   std::vector<std::thread> running PENSTOCK_GUARDED_BY(mutex);
   std::size_t idle PENSTOCK_GUARDED_BY(mutex) = 0;
+  bool is_waking PENSTOCK_GUARDED_BY(mutex) = false;  // An idle thread was notified, and has not continued yet.
   bool is_closed PENSTOCK_GUARDED_BY(mutex) = false;
 };
 

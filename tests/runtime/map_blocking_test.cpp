@@ -38,6 +38,25 @@ TEST(MapBlocking, RunsCallsAtTheSameTimeAndKeepsTheOrder) {
   EXPECT_EQ(out, expected);
 }
 
+// In each round, all threads have been idle, and each call waits for all the others.
+TEST(MapBlocking, WakesAThreadForEachCall) {
+  constexpr int kThreads = 8;
+  const LoopThread loop;
+  const Stream<std::shared_ptr<std::latch>> in(loop);
+  int results = 0;
+  const auto meet = [](const std::shared_ptr<std::latch>& all_run) {
+    all_run->arrive_and_wait();
+    return 1;
+  };
+  in.map_blocking(meet, kThreads).sink([&](int x) { results += x; });
+  for (int round = 0; round < 100; ++round) {
+    const auto all_run = std::make_shared<std::latch>(kThreads);
+    for (int i = 0; i < kThreads; ++i) in.async_emit(all_run, [](const std::exception_ptr& /*error*/) {});
+    in.drain();
+  }
+  EXPECT_EQ(results, 100 * kThreads);
+}
+
 TEST(MapBlocking, LeavesTheLoopFreeAndLimitsTheElementsInFlight) {
   const LoopThread loop;
   const Stream<int> in(loop);
