@@ -172,12 +172,15 @@ void Channel::gather_or_write(const Pieces& pieces, Done done) {
     return boost::asio::post(get_executor(), [all, done = std::move(done)]() mutable { done(error_code(), all); });
   }
   if (gathered_.empty()) return write(pieces, std::move(done));
-  write({boost::asio::buffer(gathered_)},
-        [self = shared_from_this(), pieces, done = std::move(done)](error_code error, std::size_t bytes) mutable {
-          if (error) return done(error, 0);
-          self->gathered_.erase(0, bytes);
-          self->gather_or_write(pieces, std::move(done));
-        });
+  Pieces both{boost::asio::buffer(gathered_)};
+  both.insert(both.end(), pieces.begin(), pieces.end());
+  write(both, [self = shared_from_this(), pieces, done = std::move(done)](error_code error, std::size_t bytes) mutable {
+    if (error) return done(error, 0);
+    const std::size_t earlier = self->gathered_.size();
+    self->gathered_.erase(0, bytes);
+    if (bytes > earlier) return done(error, bytes - earlier);
+    self->gather_or_write(pieces, std::move(done));
+  });
 }
 
 void Channel::release_writes() {

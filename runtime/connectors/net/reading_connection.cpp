@@ -18,10 +18,7 @@ constexpr std::size_t kBytesPerPiece = 32;  // added to each piece, so that empt
 }  // namespace
 
 ReadingConnection::ReadingConnection(std::shared_ptr<Channel> channel, std::string subject, Post<std::string> post)
-    : channel_(std::move(channel)),
-      subject_(std::move(subject)),
-      post_(std::move(post)),
-      wake_(channel_->get_executor(), boost::asio::steady_timer::time_point::max()) {}
+    : channel_(std::move(channel)), subject_(std::move(subject)), post_(std::move(post)) {}
 
 boost::asio::awaitable<void> ReadingConnection::serve() {
   try {
@@ -31,19 +28,19 @@ boost::asio::awaitable<void> ReadingConnection::serve() {
   // Deliver the pieces that are left, and wait until the source has taken the last letter.
   reading_ = false;
   post_next();
-  while (posted_ && !closed_) co_await changed();
+  while (posted_ && !closed_) co_await wake_.wait();
 }
 
 void ReadingConnection::close() {
   closed_ = true;
-  wake_.cancel();
+  wake_.notify();
   if (post_->is_durable() && bytes_ > 0) channel_->close();  // an answer would confirm what is not on the disk
   hang_up();
 }
 
 void ReadingConnection::finish() {
   finishing_ = true;
-  wake_.cancel();
+  wake_.notify();
   say_goodbye();
 }
 
@@ -58,7 +55,7 @@ boost::asio::awaitable<bool> ReadingConnection::keep(std::string piece, std::siz
   if (finishing_) bytes_after_stop_ += piece.size() + kBytesPerPiece;
   pieces_.push_back(std::move(piece));
   post_next();
-  while (bytes_ > ahead && !finishing_ && !closed_) co_await changed();
+  while (bytes_ > ahead && !finishing_ && !closed_) co_await wake_.wait();
   if (bytes_after_stop_ <= kMaxBytesAfterStop) co_return !closed_;
   detail::log(LogLevel::kWarning, subject_, "sent more than 16 MiB after stop(); the rest is dropped");
   co_return false;
@@ -77,7 +74,7 @@ void ReadingConnection::store_all() {
     if (failure) return self->close();
     self->bytes_ -= bytes;
     self->store_all();
-    self->wake_.cancel();
+    self->wake_.notify();
   };
   posted_ = true;
   post_->put(std::move(letter));
@@ -102,16 +99,11 @@ void ReadingConnection::post_next() {
       // If the elements have failed because of an outage, close without confirming them, so that the peer resends them.
       if (self->peer_resends() && is_outage(failure)) return self->close();
       self->post_next();
-      self->wake_.cancel();
+      self->wake_.notify();
     };
     posted_ = true;
     post_->put(std::move(letter));
   }
-}
-
-boost::asio::awaitable<void> ReadingConnection::changed() {
-  boost::system::error_code ignored;
-  co_await wake_.async_wait(into(ignored));
 }
 
 }  // namespace penstock::net

@@ -8,8 +8,8 @@
 #pragma once
 
 #include "runtime/connectors/net/server_source.hpp"
+#include "runtime/connectors/net/wakeup.hpp"
 
-#include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <deque>
 #include <memory>
@@ -56,12 +56,11 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
  private:
   void post_next();
   void store_all();
-  boost::asio::awaitable<void> changed();
 
   const std::shared_ptr<Channel> channel_;
   const std::string subject_;
   const Post<std::string> post_;
-  boost::asio::steady_timer wake_;  // never expires; cancelling it ends the wait in changed()
+  Wakeup wake_;
   std::deque<std::string> pieces_;
   std::size_t bytes_ = 0;  // the size of the pieces, and of the letter in the mailbox
   std::size_t bytes_after_stop_ = 0;

@@ -25,12 +25,6 @@ using boost::system::error_code;
 
 constexpr auto kConnectTimeout = std::chrono::seconds{5};
 constexpr auto kGoodbyeTimeout = std::chrono::seconds{5};
-constexpr auto kNever = boost::asio::steady_timer::time_point::max();
-
-awaitable<void> wait(boost::asio::steady_timer& timer) {
-  error_code ignored;
-  co_await timer.async_wait(into(ignored));
-}
 
 // A standby connects too. A further connection could disturb a server that expects few, so that one comes first.
 std::shared_ptr<detail::HealthProbe> reach_of(const Destination& to,
@@ -50,7 +44,6 @@ Uplink::Uplink(const boost::asio::any_io_executor& executor, Destination destina
       reconnect_(std::move(reconnect)),
       backoff_(reconnect_),
       resolver_(executor),
-      wake_(executor, kNever),
       timer_(executor),
       health_probe_(reach_of(destination_, is_connected_)) {}
 
@@ -60,20 +53,20 @@ void Uplink::start() {
 
 void Uplink::send(const std::string& text, Sent sent) {
   outgoing_.push_back({&text, std::move(sent)});
-  wake_.cancel();
+  wake_.notify();
   run_if_needed();
 }
 
 void Uplink::finish() {
   finished_ = true;
-  wake_.cancel();
+  wake_.notify();
   if (outgoing_.empty() && outage_) timer_.cancel();
 }
 
 void Uplink::abandon() {
   boost::asio::post(executor_, [self = shared_from_this()] {
     self->abandoned_ = true;
-    self->wake_.cancel();
+    self->wake_.notify();
     if (!self->leaving_) self->timer_.cancel();
     // A pending write is cut, because the peer may never read. If the peer has confirmed all elements, it has read
     // them, and the write will complete by itself.
@@ -83,7 +76,7 @@ void Uplink::abandon() {
 
 void Uplink::confirm(std::uint64_t number) {
   while (written_ > 0 && first_ < number) finish_first(nullptr);
-  if (is_done() || written_ < writable()) wake_.cancel();
+  if (is_done() || written_ < writable()) wake_.notify();
 }
 
 void Uplink::finish_first(std::exception_ptr error) {
@@ -144,7 +137,7 @@ awaitable<void> Uplink::run(std::shared_ptr<Uplink> self) {
       declined = dynamic_cast<const Declined*>(&error) != nullptr;
     }
     self->cut();
-    while (self->reading_) co_await wait(self->wake_);
+    while (self->reading_) co_await self->wake_.wait();
     self->leaving_ = false;
     auto complaint = self->take_complaint();
     if (complaint.refusal && !self->abandoned_) self->blame(std::move(complaint.refusal));
@@ -210,7 +203,7 @@ awaitable<void> Uplink::read_until_lost(std::shared_ptr<Uplink> self) {
     self->lost_ = std::current_exception();
   }
   self->reading_ = false;
-  self->wake_.cancel();
+  self->wake_.notify();
 }
 
 awaitable<void> Uplink::write_until_done() {
@@ -221,8 +214,10 @@ awaitable<void> Uplink::write_until_done() {
     if (written_ < writable()) {
       co_await write_some();
     } else {
-      co_await wait(wake_);
+      co_await wake_.wait();
     }
+    // A confirmation lets one waiting element in. The others follow when its source continues, and should share its write.
+    co_await boost::asio::post(executor_, boost::asio::use_awaitable);
   }
   co_await leave();
 }
@@ -244,14 +239,15 @@ awaitable<void> Uplink::leave() {
     if (self && !error) self->cut();
   });
   co_await say_goodbye();
-  while (reading_) co_await wait(wake_);
+  while (reading_) co_await wake_.wait();
   timer_.cancel();
   leaving_ = false;
 }
 
 awaitable<void> Uplink::pause() {
   timer_.expires_after(backoff_.next());
-  co_await wait(timer_);
+  error_code ignored;
+  co_await timer_.async_wait(into(ignored));
 }
 
 // An outage gets one notice, and another one if the peer then refuses the connection.

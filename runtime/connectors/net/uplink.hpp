@@ -2,6 +2,7 @@
 #pragma once
 
 #include "runtime/connectors/net/channel.hpp"
+#include "runtime/connectors/net/wakeup.hpp"
 
 #include <atomic>
 #include <boost/asio/any_io_executor.hpp>
@@ -112,7 +113,7 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   detail::Backoff backoff_;
   tcp::resolver resolver_;
   std::shared_ptr<Channel> channel_;  // of the latest attempt
-  boost::asio::steady_timer wake_;    // cancelled when there may be something to write
+  Wakeup wake_;                       // notified when there may be something to write
   boost::asio::steady_timer timer_;   // for connecting, closing and pauses
   std::deque<Outgoing> outgoing_;     // at most max_in_flight of the sink
   std::size_t written_ = 0;           // how many of them were written to this connection

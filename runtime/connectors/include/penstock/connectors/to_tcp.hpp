@@ -22,7 +22,7 @@
 // Parameters:
 // - host, port: the address of the receiver.
 // - options.delimiter: sent after each element. Default: "\n".
-// - options.max_in_flight: the in-flight limit. Default: 64 elements.
+// - options.max_in_flight: the in-flight limit. Default: 256 elements.
 // - options.reconnect: the pauses between attempts to connect (reconnect.hpp). Default: 100 ms up to 10 s.
 // - options.tls: encrypts the connection (tls.hpp). Default: plain text.
 //
@@ -51,8 +51,8 @@ namespace penstock {
 struct ToTcpOptions {
   // Sent after each element. Default: "\n".
   std::string delimiter = "\n";
-  // The in-flight limit: how many elements may be in flight. emit() blocks at the limit. Default: 64.
-  Size max_in_flight = 64;
+  // The in-flight limit: how many elements may be in flight. emit() blocks at the limit. Default: 256.
+  Size max_in_flight = 256;
   // The pauses between attempts to connect. Default: 100 ms up to 10 s.
   ReconnectOptions reconnect = {};
   // Encrypts the connection. Default: plain text.

@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "penstock/detail/graph/any_loop.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/nodes/barrier_confirmations.hpp"
@@ -80,11 +81,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
         max_in_flight_(max_in_flight) {}
 
   // The sink may end a stream of dead letters, which later joins the loop of its owner.
-  void start() override {
-    this->life()->set_passes_later();
-    this->context().domain->set_provisionally();
-    this->loop()->check_after_fork();
-  }
+  void start() override { need_any_loop(*this); }
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
