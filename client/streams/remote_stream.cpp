@@ -336,7 +336,9 @@ RemoteStream RemoteStream::add_throttle(Interval interval, const TimeOptions& op
   return selected([&](const Futures& s) { return s.throttle(interval, options); });
 }
 RemoteStream RemoteStream::add_rate_limit(Interval interval, const TimeOptions& options) const {
-  if (direct_ && !drops_) gate()->make_no_runs();  // Each emit() waits for its own element.
+  // Each emit() waits for its own element, unless the hand-off to the loop would take longer than the interval.
+  constexpr std::chrono::microseconds kHandOff{100};
+  if (direct_ && !drops_ && interval.not_negative("rate_limit(): the interval") >= kHandOff) gate()->make_no_runs();
   return after(singles().rate_limit(interval, options).outlet());
 }
 

@@ -350,6 +350,20 @@ TEST_F(DistributedStreamTest, LimitsTheRateWhileTasksRun) {
   EXPECT_THAT(out.values(), ElementsAre(1, 2, 3, 4, 5));
 }
 
+TEST_F(DistributedStreamTest, KeepsAVeryShortIntervalAndTheOrder) {
+  Stream<int> source;
+  auto out = source.scatter().map(add_one).rate_limit(50us).gather().sink_to_vector();
+  std::vector<int> expected;
+  const auto start = std::chrono::steady_clock::now();
+  for (int x = 0; x <= 2000; ++x) {
+    source.emit(x);
+    expected.push_back(x + 1);
+  }
+  source.drain();
+  EXPECT_GE(std::chrono::steady_clock::now() - start, 100ms);
+  EXPECT_EQ(out.values(), expected);
+}
+
 TEST_F(DistributedStreamTest, FlushesTheDownstreamNodesAtTheEnd) {
   Stream<int> source;
   auto out = source.scatter().map(add_one).gather().partition(2).sink_to_vector();

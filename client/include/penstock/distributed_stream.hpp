@@ -31,7 +31,7 @@
 // Errors: if a function throws, its element fails and the others continue. The error skips windows and joins and
 // arrives at gather(), so call on_error() after gather(). The constructor and scatter() throw Error if there is no client.
 //
-// Thread safety: any thread may call emit() and close(). User functions run on the workers, on several threads at once.
+// Thread safety: any thread may call emit() and close(). User functions run on the workers, for several elements at once.
 // gather() delivers on the loop of the stream before scatter(), or on the client's loop if that stream has none.
 //
 // Example:
@@ -411,6 +411,7 @@ class DistributedStream : public detail::NotOnFutures<T> {
   }
 
   // Emits at most one element in each `interval`. emit() waits; tasks run without delay. See nodes/rate_limit.hpp.
+  // With an interval below 100 microseconds, emit() may be ahead by the in-flight limit.
   DistributedStream rate_limit(Interval interval, TimeOptions options = {}) const {
     return DistributedStream(this->add_rate_limit(interval, options));
   }
