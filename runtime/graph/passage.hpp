@@ -31,8 +31,8 @@ struct InputTimes {
   static InputTimes& of(Upstreams& inlet);
   // Returns null unless a watermark has come.
   static InputTimes* existing(const Upstreams& inlet);
-  // Notes the watermark of one feeder. Returns the smallest watermark of the feeders if it has advanced.
-  std::optional<EventNanos> note(NodeBase& from, EventNanos watermark);
+  // Notes the watermark of one feeder. Returns the smallest watermark of the feeders if it has advanced, or else kUntimed.
+  EventNanos note(NodeBase& from, EventNanos watermark);
   EventNanos watermark_of(const NodeBase& from) const;
   // Calls on_watermark() of the node with the smallest watermark of its inlets, and sends the watermark that this call
   // returns downstream.

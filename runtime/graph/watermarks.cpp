@@ -79,20 +79,20 @@ void InputTimes::refresh(Upstreams& inlet) {
     smallest_[i - 1] = std::min(smallest_[2 * i - 2], smallest_[2 * i - 1]);
 }
 
-std::optional<EventNanos> InputTimes::note(NodeBase& from, EventNanos watermark) {
+EventNanos InputTimes::note(NodeBase& from, EventNanos watermark) {
   const std::uint64_t id = from.life()->id();
   auto feeder = feeders_.size() == 1 ? feeders_.begin() : std::ranges::lower_bound(feeders_, id, {}, &Feeder::node);
   // A stream that is connected twice is two feeders.
   for (; feeder != feeders_.end() && feeder->node == id; ++feeder) {
     std::size_t at = feeders_.size() + static_cast<std::size_t>(feeder - feeders_.begin());
-    smallest_[at] = feeder->watermark = std::max(feeder->watermark, watermark);
-    for (; at > 1; at /= 2) smallest_[at / 2] = std::min(smallest_[at], smallest_[at ^ 1U]);
+    EventNanos least = feeder->watermark = std::max(feeder->watermark, watermark);
+    for (smallest_[at] = least; at > 1; at /= 2) smallest_[at / 2] = least = std::min(least, smallest_[at ^ 1U]);
   }
   const EventNanos smallest = feeders_.empty() ? kEndOfTime : smallest_[1];
   // Without feeders, `smallest` is kEndOfTime. That is right after the last one has ended, but not for an ordinary
   // watermark from a node that no longer counts.
   const bool is_disconnected = feeders_.empty() && watermark != kEndOfTime;
-  if (smallest <= entered || is_disconnected) return std::nullopt;
+  if (smallest <= entered || is_disconnected) return kUntimed;
   return entered = smallest;
 }
 
@@ -157,9 +157,8 @@ void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
     if (NodeSnapshotter* const snapshotter = node().snapshotter())
       snapshotter->watermark_enters(*this, from, mark.time);
     InputTimes& times = InputTimes::of(*this);
-    const std::optional<EventNanos> smallest = times.note(from, mark.time);
-    if (!smallest) return;
-    mark.time = *smallest;
+    mark.time = times.note(from, mark.time);
+    if (mark.time == kUntimed) return;
     // The emit() waits for the results of detached watermarks (passage.hpp), unless it has gone round a cycle.
     if (times.detached > 0 && !delivery.came_round()) times.waiting.push_back(delivery.hold());
   }

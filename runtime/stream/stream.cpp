@@ -178,7 +178,7 @@ void NodeHandle::run_blocking(const char* call, const char* instead, Token token
 
 void NodeHandle::run_emit(Token token, detail::StreamActionRef action) const {
   // Not stored while emit() waits, because destroy() must be able to free the node.
-  const bool closed = pin() && life_->closed();
+  const bool closed = life_->refuses() && pin() && life_->closed();
   if (closed) throw ClosedError("emit() on a closed stream");
   run_blocking("emit()", "async_emit()", std::move(token), action);
 }

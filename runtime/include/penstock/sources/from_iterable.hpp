@@ -167,7 +167,11 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
       std::optional<Delivery> last;
       note(while_ready([&] {
         Delivery delivery;
-        guarded(*this, delivery, [&] { step(delivery); });
+        try {  // guarded() would cost an indirect call for each element
+          step(delivery);
+        } catch (...) {
+          handle_error(std::current_exception(), delivery);
+        }
         if (!delivery.immediate_success()) last.emplace(std::move(delivery));
         if (!last && snapshotter() != nullptr) snapshotter()->between_elements();
         return !last;

@@ -32,7 +32,7 @@ class Delivery {
         partition_(other.partition_) {}
   Delivery& operator=(Delivery&& other) noexcept {
     if (this != &other) {
-      release();
+      if (state_ != nullptr || token_) release();
       state_ = std::exchange(other.state_, nullptr);
       token_ = std::move(other.token_);
       time_ = other.time_;

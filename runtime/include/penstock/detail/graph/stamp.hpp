@@ -42,8 +42,9 @@ struct Stamp {
 
   // Adds the stamp of one more part, for an element that is made of several, such as a batch. The result has the tokens
   // of all parts, the latest time, the first partition that is not 0, and no origin.
-  void add(const Stamp& part) {
-    if (part.token) token = Token::join(std::move(token), part.token);
+  [[gnu::always_inline]] void add(const Stamp& part) {
+    if (part.token) [[unlikely]]
+      token = Token::join(std::move(token), part.token);
     if (part.time > time) time = part.time;
     if ((partition | part.partition) != 0) [[unlikely]]
       partition = partition_in(partition_in(partition) != 0 ? partition : part.partition);
