@@ -78,9 +78,9 @@ StreamVerdict held_for_order(const StreamSnapshot& stream) {
   const std::string task = names_of(stream, has_tasks);
   return {State::kHeldForOrder, at != nullptr ? at->id : 0, "one element holds up the rest",
           stream.name + " is stopped: gather() has waited " + age(stream.oldest) + " for one element" +
-              (task.empty() ? "" : " in " + in_quotes(task)) + ", and " +
+              (task.empty() ? "" : " in " + in_quotes(task)) + ", which holds back " +
               counted(stream.in_flight.held, "later result") +
-              " wait behind it. Set a timeout for the task, or use Order::kCompletion."};
+              ". Set a timeout for the task, or use Order::kCompletion."};
 }
 
 StreamVerdict waits_for_input(const StreamSnapshot& stream, const SlowInput& input) {

@@ -131,7 +131,7 @@ TEST(Diagnosis, OneElementHoldsUpTheRest) {
   const StreamVerdict verdict = diagnose(stream);
   EXPECT_EQ(verdict.state, State::kHeldForOrder);
   EXPECT_EQ(verdict.node, 2u);
-  EXPECT_THAT(verdict.text, HasSubstr("waited 4 min for one element in 'score', and 49 later results wait"));
+  EXPECT_THAT(verdict.text, HasSubstr("waited 4 min for one element in 'score', which holds back 49 later results."));
 }
 
 TEST(Diagnosis, ThereAreNoWorkers) {
