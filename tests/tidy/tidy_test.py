@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the rules for sources and documents that a program can check. CONTRIBUTING.md lists them."""
+"""Checks the rules for sources and documents that a program can check. CONTRIBUTING.md lists the main ones."""
 
 import collections
 import functools

@@ -17,7 +17,7 @@
 // Errors: as for the local nodes. The policy of the next gather() applies to them, and to the functions before them.
 //
 // Thread safety: the time, the key and the aggregate are computed on workers, or where gather() delivers. They may be computed
-// more than once for an element. So they must not read a global variable that only the client has set.
+// more than once for an element.
 //
 // Example:
 //

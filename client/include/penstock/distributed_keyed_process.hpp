@@ -13,7 +13,7 @@
 // that keeps killing its worker fails with WorkerLost, and leaves the state as it was. An early end, as by slice(), cancels the
 // remaining calls. The states may then include calls whose results were not emitted.
 //
-// Thread safety: the functions run on the workers, on several threads at once, and may run more than once for an element. The key
+// Thread safety: the functions run on the workers, for several elements at once, and may run more than once for an element. The key
 // function also runs where gather() delivers. So do the other functions while the node may reach max_timers.
 //
 // Example:

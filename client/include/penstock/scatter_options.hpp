@@ -11,7 +11,8 @@
 //   An element that is larger passes alone. Default: 256 MiB.
 // - order: Order::kArrival delivers results in the order in which the elements entered scatter(). Order::kCompletion
 //   delivers each result as soon as it is there. Order::kKey keeps the order only among elements with equal keys, as
-//   given to scatter_by(key). Default: Order::kArrival.
+//   given to scatter_by(key). With persist(), later results wait for a slow task that a snapshot cannot save. Default:
+//   Order::kArrival.
 //
 // Errors: scatter() throws Error if max_in_flight is negative or max_in_flight_bytes is less than 1.
 //

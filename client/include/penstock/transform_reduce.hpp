@@ -26,7 +26,7 @@
 // not compile if it would cut off fractions or bits.
 //
 // Thread safety: it is thread-safe, and blocks until the result is complete. A task may call it too. Workers call both
-// functions from several threads at the same time.
+// functions for several elements at the same time.
 //
 // Example:
 //

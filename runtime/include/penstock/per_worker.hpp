@@ -25,7 +25,7 @@
 // The time of the constructor does not count towards TaskOptions::timeout. In a task with a timeout, the constructor may
 // take 10 minutes, or the timeout if that is longer.
 //
-// Thread safety: all threads of a worker use the object of per_worker() at the same time. The destructor can run on any
+// Thread safety: all threads of a worker process share the object of per_worker(). The destructor can run on any
 // thread. It must not wait for tasks, and should return within a second.
 //
 // Example:

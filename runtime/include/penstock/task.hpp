@@ -17,7 +17,7 @@
 // Errors: a function that cannot be sent does not compile. A program that was linked without a build-id throws an
 // exception: link with -Wl,--build-id.
 //
-// Thread safety: a worker calls one function object from several threads at the same time, through a const reference.
+// Thread safety: the threads of a worker process share one function object, and call it through a const reference.
 // The function must return its result, not an awaitable.
 //
 // Example:

@@ -19,7 +19,7 @@
 //   the key has other rows in that result, the last one counts. Otherwise a replaced row of another source counts again. Only nodes
 //   that treat each row alone may lie in between, such as map(), filter(), flatten(), buffer() and union_with(). The log names others.
 // - It was deleted from a file between two runs with persist(). A restart reads an edited file again if it is the only source of
-//   the table, feeds nothing else, and no node in between has a state. The rows of a tail or a folder stay.
+//   the table, feeds nothing else, and no node in between has a state. The rows of a tail stay.
 //
 // Between scatter() and gather(), the table is in the client too. Once its stream has ended, the workers that read the blocks of a file
 // get a copy of up to 256 MiB, and call key_of_element themselves. The policy of the next gather() applies to the node.
