@@ -1,9 +1,11 @@
 #include <gtest/gtest.h>
 
 #include <asio/awaitable.hpp>
+#include <asio/bind_executor.hpp>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/this_coro.hpp>
+#include <asio/thread_pool.hpp>
 #include <asio/use_awaitable.hpp>
 #include <exception>
 #include <memory>
@@ -13,6 +15,7 @@
 
 #include "penstock/detail/loop/coroutine.hpp"
 #include "penstock/loop.hpp"
+#include "penstock/stream.hpp"
 
 namespace penstock::coroutine_pool_tests {
 namespace {
@@ -58,6 +61,43 @@ TEST(CoroutinePool, BeginsCoroutinesInOrderAndLeavesNoWorkBehind) {
   EXPECT_EQ(chain.begun, expected);
   EXPECT_EQ(chain.failed, 100);
   EXPECT_EQ(chain.succeeded, 900);
+}
+
+asio::awaitable<int> waits_only_at_first(int number) {
+  if (number == 0) co_await asio::post(co_await asio::this_coro::executor, asio::use_awaitable);
+  co_return number;
+}
+
+TEST(CoroutinePool, ALongBacklogCompletesInOrderWithoutUsingUpTheStack) {
+  asio::io_context io;
+  const Stream<int> numbers(io);
+  numbers.map(waits_only_at_first).sink([](int /*number*/) {});
+  std::vector<int> expected(50'000);
+  std::iota(expected.begin(), expected.end(), 0);
+  std::vector<int> completed;
+  for (const int number : expected)
+    numbers.async_emit(number,
+                       [&completed, number](const std::exception_ptr& /*error*/) { completed.push_back(number); });
+  io.run();
+  EXPECT_EQ(completed, expected);
+}
+
+asio::awaitable<int> end_on(int number, asio::thread_pool* threads) {
+  co_await asio::post(asio::bind_executor(*threads, asio::use_awaitable));
+  co_return number;
+}
+
+TEST(CoroutinePool, TheResultOfACoroutineThatEndsOnAnotherThreadIsEmittedOnTheLoop) {
+  asio::thread_pool threads(1);
+  const LoopThread thread;
+  const Stream<int> numbers(thread);
+  int on_loop = 0;
+  numbers.map_async(end_on, 4, &threads).sink([&](int /*number*/) {
+    on_loop += thread.loop()->on_loop_thread() ? 1 : 0;
+  });
+  for (int number = 0; number < 200; ++number) numbers.emit(number);
+  numbers.drain();
+  EXPECT_EQ(on_loop, 200);
 }
 
 TEST(CoroutinePool, ALoopThatEndsAtAnyMomentDestroysAllHandlers) {
