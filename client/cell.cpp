@@ -116,7 +116,7 @@ void Cell::watch(const std::shared_ptr<FirstSettled>& first, std::size_t index) 
       all.reserve(2 * all.size());
     }
     if (!settled()) {
-      // Several threads may take turns in waiting for this cell.
+      // Another thread may have overwritten last_series_, so this series may be in the list already.
       const auto is_same = [&first](const auto& waiting) { return waiting.first == first; };
       if (series == 0 || std::ranges::none_of(own.firsts, is_same)) own.firsts.emplace_back(first, index);
       if (series != 0) last_series_.store(series, std::memory_order_relaxed);

@@ -30,7 +30,8 @@ struct WaitsOfThread {
   const std::shared_ptr<FirstSettled> series = std::make_shared<FirstSettled>();
 };
 
-// Returns an object whose next tell() calls `then`. In the child of a fork(), each cell must be asked again, to fail.
+// Returns an object whose next tell() calls `then`. In the child of a fork(), watch() must run for each cell again,
+// because it settles the cell with an error.
 std::shared_ptr<FirstSettled> next_wait(FirstSettled::Then then) {
   if (WaitsOfThread::have_ended || cluster_stayed_in_parent()) return std::make_shared<FirstSettled>(std::move(then));
   static const thread_local WaitsOfThread waits;

@@ -336,7 +336,8 @@ RemoteStream RemoteStream::add_throttle(Interval interval, const TimeOptions& op
   return selected([&](const Futures& s) { return s.throttle(interval, options); });
 }
 RemoteStream RemoteStream::add_rate_limit(Interval interval, const TimeOptions& options) const {
-  // Each emit() waits for its own element, unless the hand-off to the loop would take longer than the interval.
+  // Each emit() waits until the client's loop has passed its element. If that wait would be longer than the interval, the
+  // stream could not reach its rate, so the elements travel in runs instead.
   constexpr std::chrono::microseconds kHandOff{100};
   if (direct_ && !drops_ && interval.not_negative("rate_limit(): the interval") >= kHandOff) gate()->make_no_runs();
   return after(singles().rate_limit(interval, options).outlet());

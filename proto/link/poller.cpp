@@ -308,7 +308,7 @@ class PollingThread {
 
   void finish() { static_cast<Operation*>(tag_)->finish(ok_); }
 
-  // Handles a few operations that are complete already. They may pass a message on, which is more urgent than a new read.
+  // Handles a few operations that are complete already. They may forward a task or a result, which is more urgent than a new read.
   void finish_before_deferred(absl::FunctionRef<bool()> is_done) {
     for (int i = 0; i < kBeforeDeferred && !deferred.empty() && !is_done() && look(); ++i) finish();
   }

@@ -69,7 +69,7 @@ std::size_t JoinRing::prefetch_chains(std::span<const std::uint32_t> hashes, std
   return found;
 }
 
-// The oldest entry of all is the first one of its crowd, unless it had expired before it could join that.
+// The oldest entry of all is the first one of its crowd, unless it had expired before it could join the crowd.
 void JoinRing::leave_crowd(std::uint32_t hash, SlabId id) {
   const auto found = crowds_.find(hash);
   if (found == crowds_.end() || found->second.front().id != id) return;

@@ -216,7 +216,7 @@ awaitable<void> Uplink::write_until_done() {
     } else {
       co_await wake_.wait();
     }
-    // A confirmation lets one waiting element in. The others follow when its source continues, and should share its write.
+    // Yield once, so that the source can queue more elements for the same write.
     co_await boost::asio::post(executor_, boost::asio::use_awaitable);
   }
   co_await leave();

@@ -43,20 +43,20 @@ inline TimePoint end_after(Interval time) { return std::chrono::steady_clock::no
 
 class Cell;
 
-// Waits for the first of several cells. The others forget it soon after its end, even if they never settle. Thread-safe.
+// Waits for the first of several cells. The other cells forget this object soon after is_over(), even if they never settle. Thread-safe.
 class FirstSettled {
  public:
   using Then = absl::AnyInvocable<void(std::size_t)>;
 
-  // This one serves a single wait, and ends with it.
+  // Makes an object for a single wait.
   explicit FirstSettled(Then then) { expect(std::move(then)); }
-  // This one serves a series of waits, until end(). So a cell that is part of many of them must be told of it only once.
+  // Makes an object for a series of waits, which lasts until end(). It must watch each cell only once.
   FirstSettled();
   FirstSettled(const FirstSettled&) = delete;
   FirstSettled& operator=(const FirstSettled&) = delete;
   ~FirstSettled() { delete then_.load(); }
 
-  // Begins the next wait of a series. A cell of an earlier wait may end it too.
+  // Begins the next wait of a series. A cell of an earlier wait may also call tell().
   void expect(Then then) { delete then_.exchange(new Then(std::move(then))); }
   // Only the first call in each wait passes its index on.
   void tell(std::size_t index);
@@ -132,7 +132,7 @@ class Cell {
   void watch(Watcher watcher);
   // Calls first->tell(index) instead.
   void watch(const std::shared_ptr<FirstSettled>& first, std::size_t index);
-  // Whether the cell is unsettled, and an earlier wait of this series has watched it. False may also mean "unknown".
+  // Whether the cell is unsettled, and an earlier wait of this series has watched it. It may return false although that is so.
   bool will_tell(const FirstSettled& first) const {
     return first.series() != 0 && last_series_.load(std::memory_order_relaxed) == first.series() && !settled();
   }

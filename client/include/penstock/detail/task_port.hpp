@@ -155,7 +155,7 @@ using PortPtr = std::shared_ptr<TaskPort>;
 
 // Works like cell.wait(), but answers sooner if the cell belongs to a task of this port.
 void wait_for_cell(const std::weak_ptr<TaskPort>& port, Cell& cell);
-// Waits like that for one of `count` cells, and returns the index of a settled one.
+// Works like wait_for_cell() for the first of `count` cells, and returns the index of a settled one.
 std::size_t wait_for_first_cell(const std::weak_ptr<TaskPort>& port, std::size_t count,
                                 absl::FunctionRef<Cell&(std::size_t)> cell_at);
 

@@ -21,7 +21,7 @@ namespace penstock::detail {
 // their arrival. The owner stores the elements, and compares their keys.
 //
 // Each element gets the next number, which selects its slot in a ring. A *bucket* has the number of the last element
-// with its hashes, and each slot that of the element before. The numbers below `first_` are gone, so they end such a
+// whose hash selects it. Each slot has the number of the previous element of the same bucket. The numbers below `first_` are gone, so they end such a
 // *chain*, and nothing needs to be unlinked.
 //
 // Two kinds of elements need more:
@@ -179,7 +179,7 @@ class JoinRing {
   std::uint32_t first_ = 1;
   std::uint32_t end_ = 1;
   std::uint32_t last_number_ = 0;  // The ring is rebuilt at this number, so that the numbers never overflow.
-  std::size_t in_order_ = 0;       // So many entries are no stragglers.
+  std::size_t in_order_ = 0;       // This many entries are not stragglers.
   EventNanos newest_ = kUntimed;   // An entry before this time is a straggler.
   EventNanos expired_before_ = kUntimed;
   SortedRuns<Entry> stragglers_;
