@@ -211,15 +211,30 @@ awaitable<void> Uplink::write_until_done() {
   boost::asio::co_spawn(executor_, read_until_lost(shared_from_this()), boost::asio::detached);
   while (!is_done()) {
     if (lost_) std::rethrow_exception(lost_);
-    if (written_ < writable()) {
-      co_await write_some();
-    } else {
+    if (written_ >= writable()) {
       co_await wake_.wait();
+      continue;
     }
-    // Yield once, so that the source can queue more elements for the same write.
-    co_await boost::asio::post(executor_, boost::asio::use_awaitable);
+    co_await let_elements_join();
+    if (!is_done() && !lost_ && written_ < writable()) co_await write_some();
   }
   co_await leave();
+}
+
+// A write costs as much as many elements do. So this lets the loop run while further elements follow closely, from a source
+// or from emit() on another thread.
+awaitable<void> Uplink::let_elements_join() {
+  using Clock = std::chrono::steady_clock;
+  constexpr std::chrono::microseconds kLongestGap{5};
+  constexpr std::chrono::microseconds kLongestDelay{100};
+  const Clock::time_point begin = Clock::now();
+  for (Clock::time_point now = begin, last_arrival = begin;
+       now - last_arrival < kLongestGap && now - begin < kLongestDelay;) {
+    const std::size_t before = outgoing_.size();
+    co_await boost::asio::post(executor_, boost::asio::use_awaitable);
+    now = Clock::now();
+    if (outgoing_.size() != before) last_arrival = now;
+  }
 }
 
 awaitable<void> Uplink::write_some() {

@@ -95,6 +95,7 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   boost::asio::awaitable<void> connect_in_time();
   boost::asio::awaitable<void> open_channel();
   boost::asio::awaitable<void> write_until_done();
+  boost::asio::awaitable<void> let_elements_join();
   boost::asio::awaitable<void> write_some();
   boost::asio::awaitable<void> leave();
   boost::asio::awaitable<void> pause();
