@@ -66,7 +66,7 @@ bool is_untouched(Word address, Word size) {
 
 }  // namespace
 
-[[gnu::no_sanitize("address", "thread", "undefined")]] void copy_bytes(void* to, const void* from, Word size) {
+__attribute__((no_sanitize("address", "thread", "undefined"))) void copy_bytes(void* to, const void* from, Word size) {
   auto* const target = static_cast<volatile char*>(to);
   const auto* const source = static_cast<const volatile char*>(from);
   Word at = 0;
@@ -76,7 +76,7 @@ bool is_untouched(Word address, Word size) {
   for (; at < size; ++at) target[at] = source[at];
 }
 
-[[gnu::no_sanitize("address", "thread", "undefined")]] bool has_bytes(Word address, std::string_view bytes) {
+__attribute__((no_sanitize("address", "thread", "undefined"))) bool has_bytes(Word address, std::string_view bytes) {
   const char* const expected = bytes.data();
   const Word size = bytes.size();
   Word at = 0;
