@@ -237,7 +237,8 @@ class CoroutineSource : public CoroutineNode, public Outlet<T> {
   // Emits the elements that `next` returns, until it returns nothing. It must not wait, because they share a burst.
   template <class Next>
   asio::awaitable<void> emit_ready(Next next) {
-    for (bool has_more = true; has_more;) {
+    bool has_more = true;
+    while (has_more) {
       std::optional<Delivery> unsettled;
       const std::exception_ptr error = in_burst(*this, [&] {
         do {
