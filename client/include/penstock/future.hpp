@@ -214,8 +214,8 @@ template <class T>
 void wait(const std::vector<Future<T>>& futures) {
   for (const auto& future : futures) future.wait();
 }
-// Waits until one of the tasks has finished, and returns its index. Throws Error if there are no futures. To take the
-// futures one after the other, use as_completed().
+// Waits until one of the tasks has finished or failed, and returns its index. Throws Error if there are no futures. Several
+// threads may wait for the same futures. Each call looks at all of them, so use as_completed() to take them one by one.
 template <class T>
 std::size_t wait_first(const std::vector<Future<T>>& futures);
 // Waits for all tasks for at most this time. Returns false if some have not finished by then.

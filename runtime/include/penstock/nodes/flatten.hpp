@@ -9,6 +9,8 @@
 // If iterating over an element throws, the node's error policy handles the exception (failure.hpp). ErrorPolicy::retry
 // then emits the first items again.
 //
+// If a later node makes emit() wait, as map_async() does, the remaining items of the element wait in that node.
+//
 // Thread safety: without a loop, only one thread at a time may call emit(). In a graph with a loop, any thread except
 // the loop's own may call it. emit() blocks until all items have been delivered.
 //

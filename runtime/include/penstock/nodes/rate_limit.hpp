@@ -7,7 +7,8 @@
 // Elements are emitted in the order of the emit() calls. The number of waiting elements is the number of blocked calls.
 //
 // Parameters:
-// - interval: the shortest time between two elements. At least 0.
+// - interval: the shortest time between two elements. At least 0. Lost time is not made up, so with an interval below a
+//   millisecond, the rate stays noticeably under the limit.
 // - options.loop: the event loop of the graph. A second, different loop throws LoopError. Default: the graph's loop or,
 //   if it has none, default_loop().
 //
