@@ -27,6 +27,7 @@ struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
 
   // Throws std::system_error, and leaves `job` alone, if there is no thread to run it.
   void add(Loop::Callback& job) {
+    // The job may destroy the BlockingThreads before this function has woken a thread.
     const auto self = shared_from_this();
     detail::UniqueLock lock(mutex);
     try {

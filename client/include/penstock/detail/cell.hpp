@@ -50,7 +50,7 @@ class FirstSettled {
 
   // Makes an object for a single wait.
   explicit FirstSettled(Then then) { expect(std::move(then)); }
-  // Makes an object for a series of waits, which lasts until end(). It must watch each cell only once.
+  // Makes an object for a series of waits, which lasts until end(). It needs to watch each cell only once.
   FirstSettled();
   FirstSettled(const FirstSettled&) = delete;
   FirstSettled& operator=(const FirstSettled&) = delete;

@@ -21,8 +21,8 @@ namespace penstock::detail {
 // their arrival. The owner stores the elements, and compares their keys.
 //
 // Each element gets the next number, which selects its slot in a ring. A *bucket* has the number of the last element
-// whose hash selects it. Each slot has the number of the previous element of the same bucket. The numbers below `first_` are gone, so they end such a
-// *chain*, and nothing needs to be unlinked.
+// whose hash selects it. Each slot has the number of the previous element of the same bucket. The numbers below
+// `first_` are gone, so they end such a *chain*, and nothing needs to be unlinked.
 //
 // Two kinds of elements need more:
 // - A *straggler* is older than an earlier element, so it must leave before the front of the ring reaches it. It is
