@@ -35,9 +35,12 @@ class KnownCall {
            has({"__throw_", "_Rb_tree", "_Prime_rehash", "_Hash_bytes", "_error", "exception", "4absl",
                 "__glibcxx_assert"});
   }
-  bool uses_surroundings() const {
-    return has({"open", "fstream", "filesystem", "localtime", "mktime", "spawn"}) ||
-           is({"stat", "stat64", "access", "getcwd", "mkdir", "rename", "remove", "system", "fork"});
+  // Its result can depend on the working directory. This knows only the runtime libraries of C and C++.
+  bool uses_paths() const {
+    if (begins({"_Z"})) return has({"fstream", "filebuf", "basic_file", "filesystem"});
+    return has({"open", "stat", "access", "link", "dir", "exec", "spawn", "fork", "getcwd", "realpath", "ftw"}) ||
+           begins({"creat", "rename", "remove", "truncate", "chmod", "chown", "utime", "mkfifo", "mks", "mkos",
+                   "mkdtemp", "canonicalize", "glob", "fts", "wordexp", "system", "syscall"});
   }
   // time() is missing, because processes that start together get the same value.
   bool gives_entropy() const {

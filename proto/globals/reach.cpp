@@ -167,18 +167,27 @@ class Search {
     const KnownCall known(callee.name);
     locks_mutex_ |= known.size_of_lock() > 0;
     reach_.has_entropy |= known.gives_entropy();
-    reach_.uses_surroundings |= known.uses_surroundings();
+    reach_.may_use_paths |= known.uses_paths();
     reach_.takes_functions |= callee.address == reinterpret_cast<Word>(&detail::decode_function_pointer);
     if (callee.address == reinterpret_cast<Word>(&detail::decode_class)) {
       for (const detail::ClassEntry* const entry : detail::registered_classes())
         add_words({address_of(entry), address_of(entry + 1)});
     }
     if (module_at(callee.address) != nullptr) return add(callee.address);
-    static const std::optional<detail::ModuleView> mathematics =
-        detail::view_module_of(address_of(dlsym(RTLD_DEFAULT, "expm1")));
-    if (!reach_.is_pure || callee.name.empty() || known.is_pure()) return;
-    const std::optional<detail::ModuleView> library = detail::view_module_of(callee.address);
-    reach_.is_pure = library && mathematics && library->base == mathematics->base;
+    if (callee.name.empty() || known.is_pure()) return;
+    static const Word mathematics = base_of_library(address_of(dlsym(RTLD_DEFAULT, "expm1")));
+    static const Word libc = base_of_library(address_of(dlsym(RTLD_DEFAULT, "gnu_get_libc_version")));
+    const Word library = base_of_library(callee.address);
+    if (library != 0 && library == mathematics) return;
+    reach_.is_pure = false;
+    // The search does not enter an installed package, so any of its functions may open a file.
+    reach_.may_use_paths |= library != libc && !is_foreign(callee.name);
+  }
+
+  // Returns 0 if no library has this address.
+  static Word base_of_library(Word address) {
+    const std::optional<detail::ModuleView> library = detail::view_module_of(address);
+    return library ? library->base : 0;
   }
 
   // Only templates of other libraries can contain code of the user.

@@ -36,10 +36,10 @@ struct Use {
 
 struct Reach {
   std::map<const Variable*, Use> variables;
-  bool has_entropy = false;        // as in the message Globals
-  bool is_pure = true;             // the same
-  bool uses_surroundings = false;  // they open files, start programs or convert local times
-  bool takes_functions = false;    // an argument can be a pointer to a function
+  bool has_entropy = false;      // as in the message Globals
+  bool is_pure = true;           // the same
+  bool may_use_paths = false;    // they open files, start programs or call an installed package
+  bool takes_functions = false;  // an argument can be a pointer to a function
 };
 
 // `roots` are the addresses of functions, variables and TaskEntry objects. Thread-safe.

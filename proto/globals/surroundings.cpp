@@ -40,6 +40,11 @@ std::string working_directory() {
   return getcwd(path.data(), path.size()) != nullptr ? path.data() : "";
 }
 
+std::optional<std::string_view> zone_variable() {
+  const char* const zone = std::getenv("TZ");
+  return zone != nullptr ? std::optional<std::string_view>(zone) : std::nullopt;
+}
+
 // Returns the file that glibc reads for a value of TZ.
 std::filesystem::path file_of_zone(const std::string& zone) {
   const char* const folder = std::getenv("TZDIR");
@@ -58,8 +63,7 @@ std::string rule_in(const std::filesystem::path& path) {
 void describe_time_zone(v1::Surroundings& to) {
   constexpr std::string_view kFolder = "zoneinfo/";
   constexpr const char* kOfMachine = "/etc/localtime";
-  const char* const variable = std::getenv("TZ");
-  std::string zone = variable != nullptr ? variable : kOfMachine;
+  std::string zone(zone_variable().value_or(kOfMachine));
   to.set_time_zone_rule(rule_in(file_of_zone(zone)));
   if (zone == kOfMachine || zone == absl::StrCat(":", kOfMachine)) {
     std::error_code no_link;
@@ -108,19 +112,21 @@ std::uint64_t number_of_process() {
   return number;
 }
 
+bool OwnSurroundings::has_same_folder() const { return folder_ == working_directory(); }
+
 // std::locale::global() also sets the locale of C.
-std::string OwnSurroundings::present_key() {
-  const char* const zone = std::getenv("TZ");
-  return absl::StrCat(working_directory(), "\n", zone != nullptr ? zone : "\n", "\n", std::setlocale(LC_ALL, nullptr));
+bool OwnSurroundings::has_same_zone_and_locale() const {
+  return zone_ == zone_variable() && message_.c_locale() == std::setlocale(LC_ALL, nullptr);
 }
 
 void OwnSurroundings::renew() {
-  if (is_current()) return;
-  key_ = present_key();
+  if (has_same_zone_and_locale() && has_same_folder()) return;
+  folder_ = working_directory();
+  zone_ = zone_variable();
   message_.Clear();
   // The tasks of a task get the folder of the program, which their machine may have.
   const std::string folder = missing_folder();
-  message_.set_folder(folder.empty() ? working_directory() : folder);
+  message_.set_folder(folder.empty() ? folder_ : folder);
   describe_time_zone(message_);
   message_.set_c_locale(std::setlocale(LC_ALL, nullptr));
   message_.set_cpp_locale(std::locale().name());

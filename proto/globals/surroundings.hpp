@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "globals.pb.h"
@@ -15,13 +16,14 @@ std::uint64_t number_of_process();
 class OwnSurroundings {
  public:
   void renew();
-  bool is_current() const { return key_ == present_key(); }
+  // This costs a system call.
+  bool has_same_folder() const;
+  bool has_same_zone_and_locale() const;
   const v1::Surroundings& message() const { return message_; }
 
  private:
-  static std::string present_key();
-
-  std::string key_;
+  std::string folder_;
+  std::optional<std::string> zone_;  // the variable TZ
   v1::Surroundings message_;
 };
 

@@ -203,15 +203,17 @@ class VariableWatch final : public Watch, public std::enable_shared_from_this<Va
 
   const SnapshotPtr& update(Depth depth) PENSTOCK_REQUIRES(mutex_) {
     if (!snapshot_) depth = Depth::kTask;
-    const bool needs_surroundings =
-        depth == Depth::kTask ? !reach_.is_pure : depth == Depth::kElement && reach_.uses_surroundings;
     const bool has_large = depth != Depth::kSmallVariables && has_large_change();
     // The refusal for a missed change lasts until the next wait.
     const bool is_forgiven = refused_at_ && refused_at_ != overdue().waits.load();
-    if (!snapshot_ || is_forgiven || has_large || has_small_change() ||
-        (needs_surroundings && !surroundings_.is_current()))
-      renew(depth);
+    if (!snapshot_ || is_forgiven || has_large || has_small_change() || has_other_surroundings(depth)) renew(depth);
     return snapshot_;
+  }
+
+  bool has_other_surroundings(Depth depth) const PENSTOCK_REQUIRES(mutex_) {
+    if (depth == Depth::kSmallVariables || (reach_.is_pure && !reach_.may_use_paths)) return false;
+    const bool needs_folder = depth == Depth::kTask || reach_.may_use_paths;
+    return !surroundings_.has_same_zone_and_locale() || (needs_folder && !surroundings_.has_same_folder());
   }
 
   bool has_small_change() const PENSTOCK_REQUIRES(mutex_) {
@@ -366,7 +368,7 @@ void VariableWatch::renew(Depth depth) {
     while (renew_images(*shared)) analyse();
   } else {
     reach_.is_pure = false;  // The code of a named task is unknown.
-    reach_.uses_surroundings = true;
+    reach_.may_use_paths = true;
   }
   if (depth != Depth::kSmallVariables) surroundings_.renew();
   if (has_large_parts_) detail::observe_waits(&before_wait);

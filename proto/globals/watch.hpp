@@ -40,7 +40,7 @@ class Watch {
   // Says how much is compared.
   enum class Depth : std::uint8_t {
     kSmallVariables,
-    kElement,  // all variables, and the surroundings if the functions use files or local times
+    kElement,  // everything, but the working directory only if the functions may use paths
     kTask,     // everything
   };
 

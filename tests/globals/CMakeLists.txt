@@ -7,8 +7,10 @@ function(penstock_globals_test name script)
   penstock_sanitized_test(globals.${name})
 endfunction()
 
+add_library(globals_package SHARED package.cpp)
+set_target_properties(globals_package PROPERTIES CXX_VISIBILITY_PRESET default LIBRARY_OUTPUT_DIRECTORY site-packages)
 penstock_test_program(globals_scenes scenes.cpp)
-target_link_libraries(globals_scenes PRIVATE penstock::penstock)
+target_link_libraries(globals_scenes PRIVATE globals_package penstock::penstock)
 penstock_globals_test(scenes scenes_test.py $<TARGET_FILE:globals_scenes>)
 
 add_library(globals_library SHARED library.cpp)

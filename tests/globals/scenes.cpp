@@ -1,7 +1,9 @@
 // scenes NAME: the programs of scenes_test.py, in which global variables and surroundings meet other features.
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <clocale>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -11,6 +13,8 @@
 #include <penstock/penstock.hpp>
 #include <set>
 #include <thread>
+
+#include "package.hpp"
 
 using penstock::Client;
 
@@ -177,6 +181,36 @@ void surroundings(const Client& client) {
   print(client.gather(futures));
 }
 
+// Quick elements share a task, so the change falls into the middle of one.
+template <class Function, class Change>
+void change_between_elements(const Client& client, Function function, Change change) {
+  constexpr long kEach = 2001;
+  long wrong = 0;
+  penstock::Stream<long> rounds;
+  rounds.scatter(client).map(function).gather().sink([&wrong](bool is_right) { wrong += is_right ? 0 : 1; });
+  for (long round = 0; round < 10; ++round) {
+    change(round);
+    for (long i = 0; i < kEach; ++i) rounds.emit(round);
+  }
+  rounds.drain();
+  std::cout << wrong << ' ';
+}
+
+void surroundings_of_elements(const Client& client) {
+  const auto enter_folder = [top = std::filesystem::current_path()](long round) {
+    const std::string name = std::to_string(round);
+    std::filesystem::create_directories(top / name / name);
+    std::filesystem::current_path(top / name);
+  };
+  change_between_elements(
+      client, [](long round) { return chmod(std::to_string(round).c_str(), S_IRWXU) == 0; }, enter_folder);
+  change_between_elements(
+      client, [](long round) { return package_finds(std::to_string(round).c_str()); }, enter_folder);
+  change_between_elements(
+      client, [](long round) { return (MB_CUR_MAX > 1) == (round % 2 == 0); },
+      [](long round) { std::setlocale(LC_ALL, round % 2 == 0 ? "C.UTF-8" : "C"); });
+}
+
 void missing_folder(const Client& client) {
   std::filesystem::create_directory("gone");
   std::filesystem::current_path("gone");
@@ -226,6 +260,7 @@ void run(const std::string& name) {
     print(table);
   }
   if (name == "surroundings") surroundings(client);
+  if (name == "surroundings_of_elements") surroundings_of_elements(client);
   if (name == "missing_folder") missing_folder(client);
   if (name == "reduction") {
     for (factor = 1; factor <= 3; ++factor)

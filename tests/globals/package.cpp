@@ -1,0 +1,5 @@
+#include "package.hpp"
+
+#include <unistd.h>
+
+bool package_finds(const char* path) { return access(path, F_OK) == 0; }
