@@ -198,7 +198,7 @@ class Link final : private Connection::Owner {
     std::vector<Action> actions;
     dialler_.handle(event, Connection::Clock::now(), actions);
     for (const Action& action : actions) {
-      std::visit([this](const auto& specific) { carry_out(specific); }, action);
+      std::visit([this](const auto& specific) { this->carry_out(specific); }, action);
     }
   }
 

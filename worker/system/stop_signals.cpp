@@ -59,15 +59,14 @@ int stop_signal_fd() {
 bool has_got_stop_signal() { return has_signal; }
 
 bool wait_for_stop_signal(std::chrono::milliseconds timeout) {
-  using Clock = std::chrono::steady_clock;
-  const Clock::time_point deadline = Clock::now() + timeout;
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
   pollfd wanted{stop_signal_fd(), POLLIN, 0};
   while (true) {
     std::uint64_t one = 0;
     if (read(wanted.fd, &one, sizeof one) == sizeof one) return true;
     int left_ms = -1;
     if (timeout.count() >= 0) {
-      const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now());
+      const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
       if (left.count() <= 0) return false;
       left_ms = static_cast<int>(left.count());
     }
