@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdio>
 #include <ctime>
+#include <fstream>
 #include <penstock/penstock.hpp>
 #include <vector>
 
@@ -20,6 +21,10 @@ std::vector<long> table;
 long without_variable(long x) { return x; }
 long with_number(long x) { return x * factor; }
 long with_table(long x) { return x + table[0]; }
+long with_rare_file(long x) {
+  if (x < 0) std::ofstream("negative.txt") << x;
+  return x;
+}
 
 // Prints the CPU time for one of the tasks that work() runs.
 template <class Work>
@@ -70,4 +75,5 @@ int main() {
   });
   report("an element without a variable", 2'000'000, elements(without_variable));
   report("an element with a number", 2'000'000, elements(with_number));
+  report("an element of a function that can open a file", 1'000'000, elements(with_rare_file));
 }

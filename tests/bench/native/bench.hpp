@@ -4,8 +4,9 @@
 // is a chain of dependent multiplications. Its result has a closed form, so the sink checks every value cheaply.
 #pragma once
 
-#include <fcntl.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -48,17 +49,16 @@ inline void sleep_for(double seconds) { std::this_thread::sleep_for(std::chrono:
   return x;
 }
 
-// The first thread of any process that asks becomes the slow worker of this case.
+// The first thread of any process that asks becomes the slow worker of this case. It takes the name of an abstract socket.
+// A file would not do: Penstock compares the working directory for each element of a function that can open one.
 inline bool is_slow_worker(Word id) {
   thread_local Word known = 0;
   thread_local bool slow = false;
   if (known != id) {
     known = id;
-    const char* const folder = std::getenv("BENCH_TMP");
-    const std::string path = std::string(folder != nullptr ? folder : ".") + "/slow-" + std::to_string(id);
-    const int file = open(path.c_str(), O_CREAT | O_EXCL | O_WRONLY, 0600);
-    slow = file >= 0;
-    if (slow) close(file);
+    sockaddr_un name{.sun_family = AF_UNIX, .sun_path = {}};
+    std::snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "penstock-bench-slow-%u", static_cast<unsigned>(id));
+    slow = bind(socket(AF_UNIX, SOCK_STREAM, 0), reinterpret_cast<const sockaddr*>(&name), sizeof name) == 0;
   }
   return slow;
 }

@@ -92,10 +92,10 @@ def start_cluster(stack, program, link=None, ms=0):
 
 def run(system, cases, column=None, link=(None, 0), program=None):
     with contextlib.ExitStack() as stack:
-        os.environ["BENCH_TMP"] = stack.enter_context(tempfile.TemporaryDirectory())  # the workers need it too
         command = [f"{BUILD}/{program or 'with_' + PROGRAMS[system]}"]
         if system == "pen-tls":
-            os.environ["PENSTOCK_ACCESS"] = os.environ["BENCH_TMP"] + "/access"  # for the scheduler, the workers and the client
+            folder = stack.enter_context(tempfile.TemporaryDirectory())
+            os.environ["PENSTOCK_ACCESS"] = folder + "/access"  # for the scheduler, the workers and the client
             stack.callback(os.environ.pop, "PENSTOCK_ACCESS")
         if system in ("pen-cluster", "pen-tls"):
             command.append(start_cluster(stack, command[0], *link))
