@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(penstock VERSION 0.4.0 LANGUAGES CXX
+project(penstock VERSION 0.5.0 LANGUAGES CXX
         DESCRIPTION "Time-aware streams whose heavy maps run on a pool of worker processes")
 
 option(PENSTOCK_BUILD_CLUSTER "Build client, scheduler and worker, which need gRPC. OFF builds only local streams" ON)
