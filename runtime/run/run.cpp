@@ -295,11 +295,13 @@ class Runner {
   // Whether the stream stays open, because a later run continues from its snapshot. If all inputs have ended, the graph
   // is flushing, and no later run may come to finish that.
   bool continues_in_next_run(const Start& start) const {
-    const auto is_open = [&start](const Start& other) {
-      return &*other.node->graph() == &*start.node->graph() && !other.node->life()->refuses();
+    if (!is_saved_ || start.node->snapshotter() == nullptr) return false;
+    // Joined sources keep their own Graph objects, but share one coordinator.
+    const auto is_open = [coordinator = &start.node->snapshotter()->coordinator()](const Start& other) {
+      NodeSnapshotter* const snapshotter = other.node->snapshotter();
+      return snapshotter != nullptr && &snapshotter->coordinator() == coordinator && !other.node->life()->refuses();
     };
-    return is_saved_ && start.node->snapshotter() != nullptr &&
-           (std::ranges::any_of(sources_, is_open) || std::ranges::any_of(streams_, is_open) || awaits_shards(start));
+    return std::ranges::any_of(sources_, is_open) || std::ranges::any_of(streams_, is_open) || awaits_shards(start);
   }
 
   void close_all(std::vector<Start> starts) {

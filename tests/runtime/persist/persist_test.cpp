@@ -162,6 +162,27 @@ TEST_F(Persist, ASignalTakesASnapshotAndFlushesNothing) {
   EXPECT_EQ(content_of("out"), "ab\ncd\n");
 }
 
+TEST_F(Persist, ASignalIsNoErrorIfOnlyOneInputOfAJoinHasEnded) {
+  const auto run_until = [](const std::string& last) {
+    VirtualLoop loop;
+    const auto finite = from_iterable(std::vector<std::string>{"a"}, {.loop = loop}).named("finite");
+    const auto live = from_textfile("in", {.tail = true, .loop = loop}).named("live");
+    const auto both = finite.union_with(live.delay(1s).named("later"));
+    const auto triples = both.partition(3).named("triples");
+    triples.map([](const auto& three) { return three[0] + three[1] + three[2]; }).sink_to_textfile("out").named("out");
+    both.sink([last](const std::string& line) {
+      if (line == last) std::raise(SIGTERM);
+    });
+    live.persist("state.db", {.every = 1h});
+    return run(finite, live);
+  };
+  folder.write("in", "b\n");
+  EXPECT_EQ(run_until("b"), 0);
+  folder.append("in", "c\n");
+  EXPECT_EQ(run_until("c"), 0);
+  EXPECT_EQ(content_of("out"), "abc\n");
+}
+
 TEST_F(Persist, ASignalDoesNotCutTheLastFlushShort) {
   VirtualLoop loop;
   const auto numbers = from_iterable(std::vector{1, 2, 3}, {.loop = loop}).named("numbers");
