@@ -11,6 +11,7 @@
 #include <mutex>
 #include <numeric>
 #include <penstock/penstock.hpp>
+#include <penstock/worker.hpp>
 #include <set>
 #include <thread>
 
@@ -231,6 +232,26 @@ void missing_folder(const Client& client) {
   std::cout << size.get();
 }
 
+// Runs a worker within this program, until the standard input ends.
+void serve(const std::string& address, const std::string& token, const std::string& name) {
+  if (name == "prepared") prices[1] = 42;
+  penstock::Worker worker({.scheduler = address, .name = name, .token = token});
+  worker.start();
+  std::cin.get();
+}
+
+void embedded_workers(const Client& client) {
+  prices[1] = 42;
+  for (const std::string name : {"prepared", "unprepared"}) {
+    const std::string command = "'" + std::filesystem::read_symlink("/proc/self/exe").string() + "' serve " +
+                                client.address() + " '" + client.token() + "' " + name;
+    const std::unique_ptr<FILE, int (*)(FILE*)> process(popen(command.c_str(), "w"), pclose);
+    const Client there = client.with({.worker = name});
+    while (std::ranges::count(client.list_workers(), name, &penstock::WorkerInfo::name) == 0) usleep(1000);
+    std::cout << there.submit([] { return prices.contains(1) ? prices.at(1) : -1; }).get() << ' ';
+  }
+}
+
 void run(const std::string& name) {
   penstock::LocalOptions options{.workers = name == "scratch" ? 1 : 2, .dashboard = false};
   if (name == "shared_process")
@@ -261,6 +282,7 @@ void run(const std::string& name) {
   }
   if (name == "surroundings") surroundings(client);
   if (name == "surroundings_of_elements") surroundings_of_elements(client);
+  if (name == "embedded_workers") embedded_workers(client);
   if (name == "missing_folder") missing_folder(client);
   if (name == "reduction") {
     for (factor = 1; factor <= 3; ++factor)
@@ -303,7 +325,11 @@ void run(const std::string& name) {
 
 int main(int, char** argv) try {
   penstock::init();
-  run(argv[1]);
+  if (std::string_view(argv[1]) == "serve") {
+    serve(argv[2], argv[3], argv[4]);
+  } else {
+    run(argv[1]);
+  }
 } catch (const penstock::Error& error) {
   std::cout << error.what();
   return 3;

@@ -25,6 +25,7 @@ SCENES = {
     "result_in_an_array": "3: .*leaves its result in the global variable 'table'.*",
     "surroundings": r"0: one 9 C\.UTF-8 two 3 C",
     "surroundings_of_elements": "0: 0 0 0",
+    "embedded_workers": "3: 42 .*has changed the global variable 'prices', but this worker is a part of another process.*",
     "missing_folder": "3: .*lacks the program's working directory '.*/gone'.*",
     "reduction": "0: 4950 9900 14850",
     "code_in_arguments": "0: 3 8 12",
