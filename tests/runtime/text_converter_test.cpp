@@ -60,6 +60,14 @@ TEST(TextConverter, NamesTheOptionForUtf16AndRefusesAnUnknownEncoding) {
   EXPECT_THAT([] { TextConverter("test", "klingon"); }, ThrowsMessage<Error>(HasSubstr("\"klingon\" is unknown")));
 }
 
+TEST(TextConverter, DoesNotTakeUtf32ForUtf16) {
+  for (const std::string& bytes : {"\xFF\xFE\0\0x\0\0\0"s, "\0\0\xFE\xFF\0\0\0x"s}) {
+    EXPECT_THAT([&] { TextConverter("test", "").convert(bytes); },
+                ThrowsMessage<UnreadableFile>(HasSubstr("encoding to \"utf-32\"")));
+    expect_converted("utf-32", bytes, "x");
+  }
+}
+
 TEST(TextConverter, HoldsNoCompleteLineBack) {
   EXPECT_EQ(TextConverter("test", "").convert("\n"), "\n");
   EXPECT_EQ(TextConverter("test", "utf-16").convert("\xFF\xFE\n\0"s), "\n");

@@ -1,4 +1,5 @@
 // Finds the separator and the header of a CSV file, and recognises the headers of files that were appended to it.
+#include <algorithm>
 #include <utility>
 
 #include "runtime/formats/csv/doubts.hpp"
@@ -31,6 +32,12 @@ bool CsvParser::has_line(std::string_view text) const {
 // Skips the lines of skip_rows, and Excel's first line "sep=;". Returns false if more text is needed.
 bool CsvParser::skip_first_lines() {
   for (std::string_view text; has_line(text = unread()); consume_line(text)) {
+    const std::string_view line = text.substr(0, std::min<std::size_t>(size_of_line(text), options_.max_record_bytes));
+    if (line_ == 1 && options_.header && line.find('\0') != kNoEnd) {
+      give_up(
+          "its first line has zero bytes, as UTF-16 without a byte order mark has. Set the option encoding to "
+          "\"utf-16le\" or \"utf-16be\"");
+    }
     if (line_ <= options_.skip_rows) continue;
     const bool names_separator = line_ == 1 && text.starts_with("sep=") && size_of_line(text) == 6;
     if (!names_separator) return true;

@@ -17,7 +17,14 @@ namespace {
 
 constexpr char kNeverInUtf8 = '\xFF';
 constexpr std::string_view kMarkOfUtf8 = "\xEF\xBB\xBF";
-constexpr std::array<std::string_view, 2> kMarksOfUtf16{"\xFF\xFE", "\xFE\xFF"};
+
+struct WideMark {
+  std::string_view bytes;
+  const char* bits;
+};
+// The first mark begins with the third one.
+constexpr std::array<WideMark, 4> kWideMarks{
+    {{{"\xFF\xFE\0\0", 4}, "32"}, {{"\0\0\xFE\xFF", 4}, "32"}, {"\xFF\xFE", "16"}, {"\xFE\xFF", "16"}}};
 
 }  // namespace
 
@@ -43,13 +50,14 @@ std::string_view TextConverter::convert(std::string_view bytes) {
   if (!is_at_start_) text_.clear();
   append_converted(bytes);
   if (!is_at_start_) return text_;
-  for (const std::string_view mark : kMarksOfUtf16) {
+  bool may_become_mark = false;
+  for (const auto& [mark, bits] : kWideMarks) {
     if (!iconv_ && text_.starts_with(mark))
-      throw UnreadableFile(subject_ +
-                           ": the file is UTF-16. Set the option encoding to \"utf-16\". If other files are UTF-8, "
-                           "convert this one with iconv instead");
-    if (!iconv_ && mark.starts_with(text_)) return {};
+      throw UnreadableFile(subject_ + ": the file is UTF-" + bits + ". Set the option encoding to \"utf-" + bits +
+                           "\". If other files are UTF-8, convert this one with iconv instead");
+    may_become_mark |= !iconv_ && mark.starts_with(text_);
   }
+  if (may_become_mark) return {};
   if (text_.size() < kMarkOfUtf8.size() && kMarkOfUtf8.starts_with(text_)) return {};
   is_at_start_ = false;
   return std::string_view(text_).substr(text_.starts_with(kMarkOfUtf8) ? kMarkOfUtf8.size() : 0);

@@ -17,7 +17,7 @@ class TextConverter {
   TextConverter(std::string subject, const std::string& encoding);
 
   // Returns the text of all complete characters. The view is valid until the next call, and as long as `bytes`. Throws
-  // UnreadableFile if a file without an encoding begins with the mark of UTF-16.
+  // UnreadableFile if a file without an encoding begins with the mark of UTF-16 or UTF-32.
   std::string_view convert(std::string_view bytes);
   // Returns the text that is left at the end of the input.
   std::string_view finish();

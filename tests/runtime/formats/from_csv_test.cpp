@@ -136,6 +136,12 @@ TEST_F(FromCsv, NamesTheOptionForOtherEncodings) {
   EXPECT_THAT(csv(utf16(u"\uFEFFid\titem\r\n1\tthé\r\n"), {.encoding = "utf-16"}).at(0), HasSubstr("thé"));
 }
 
+TEST_F(FromCsv, NamesTheEncodingsOfUtf16WithoutAMark) {
+  const std::string text = utf16(u"id,item\n1,tea\n");
+  EXPECT_THAT(csv(text), ElementsAre(HasSubstr("Set the option encoding to \"utf-16le\" or \"utf-16be\"")));
+  EXPECT_THAT(csv(text, {.encoding = "utf-16le"}), ElementsAre(HasSubstr("tea")));
+}
+
 TEST_F(FromCsv, RefusesInvalidOptions) {
   for (const FromCsvOptions& options : std::vector<FromCsvOptions>{{.skip_rows = -1},
                                                                    {.separator = '"'},
