@@ -29,20 +29,26 @@ struct Command {
   FromProcessOptions options;
 };
 
-[[noreturn]] void cannot_start(const detail::ChildCommand& command, std::string why) {
+// Names the program, and the source if it has a name. The arguments may be passwords.
+std::string subject_of(const Out& out, const detail::ChildCommand& command) {
+  const std::string name = out.node().name();
+  return command.text() + (name == out.node().life()->kind() ? "" : " of the source '" + name + "'");
+}
+
+[[noreturn]] void cannot_start(const Out& out, const detail::ChildCommand& command, std::string why) {
   std::error_code ignored;
   if (command.working_directory && !std::filesystem::is_directory(*command.working_directory, ignored)) {
     why += " (is working_directory '" + command.working_directory->string() + "' a folder?)";
   }
-  throw Error("from_process(): cannot start " + command.text() + ": " + why);
+  throw Error("from_process(): cannot start " + subject_of(out, command) + ": " + why);
 }
 
 // If SIGCHLD is ignored, the kernel reaps children itself and their exit status is lost.
-const detail::ChildCommand& waitable(const detail::ChildCommand& command) {
+const detail::ChildCommand& waitable(const Out& out, const detail::ChildCommand& command) {
   struct sigaction action {};
   ::sigaction(SIGCHLD, nullptr, &action);
   if (action.sa_handler != SIG_IGN && (action.sa_flags & SA_NOCLDWAIT) == 0) return command;
-  cannot_start(command,
+  cannot_start(out, command,
                "this program ignores SIGCHLD, so the exit status of the command would be lost; set SIGCHLD to SIG_DFL");
 }
 
@@ -52,12 +58,12 @@ class Run {
   Run(Out out, const Command& command) try
       : out_(out),
         options_(command.options),
-        child_(waitable(command.child)),
+        child_(waitable(out, command.child)),
         output_(out.executor(), child_.take_output()),
         exit_(out.executor(), child_.take_exit()),
         splitter_("from_process(" + command.child.text() + ")", options_.delimiter, options_.max_line_bytes) {
   } catch (const std::system_error& error) {
-    cannot_start(command.child, error.code().message());
+    cannot_start(out, command.child, error.code().message());
   }
 
   // Emits all lines until the child exits. Returns a description of a bad exit status, or "".
@@ -189,7 +195,7 @@ asio::awaitable<void> emit_process(Out out, std::shared_ptr<const Command> comma
       out.node().set_is_behind(false);
       const std::string problem = co_await run->emit_all();
       if (!options.restart && problem.empty()) co_return;
-      const std::string text = child.text() + " " + (problem.empty() ? "exited with status 0" : problem);
+      const std::string text = subject_of(out, child) + " " + (problem.empty() ? "exited with status 0" : problem);
       if (!options.restart) throw Error("from_process(): " + text);
       detail::notice(options.reconnect, "from_process()", text + "; restarting it");
       run.reset();

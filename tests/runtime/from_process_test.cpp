@@ -157,6 +157,14 @@ TEST_F(FromProcess, AnotherStatusIsAnErrorAndTheNextStartRunsItAgain) {
   EXPECT_THAT(wait_for_errors(2), SizeIs(2));
 }
 
+TEST_F(FromProcess, AnErrorHasTheNameOfTheSource) {
+  const auto source = run({"/bin/sh", "-c", "exit 3"});
+  source.named("backup");
+  source.start();
+  finish(source);
+  EXPECT_THAT(wait_for_errors(1), ElementsAre(HasSubstr("'/bin/sh' of the source 'backup' exited with status 3")));
+}
+
 TEST_F(FromProcess, ASignalIsAnError) {
   const auto source = shell("kill -KILL $$");
   finish(source);
