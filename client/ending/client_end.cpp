@@ -35,8 +35,8 @@ void ClientEnd::finish(Shared& shared) {
   if (!driver || proto_link::CallbackThread::here()) return;
   if (const detail::MutexLock lock(shared.mutex); shared.has_given_up) return;
   EndWait patience(driver,
-                   "the end of a client is still waiting for tasks that return nothing. cancel() those that you do "
-                   "not need, or call close() to wait without this message");
+                   "the end of a client is still waiting for tasks that return nothing, or that have a callback. "
+                   "cancel() those that you do not need, or call close() to wait without this message");
   std::string why;
   try {
     why = driver->effects().wait(&patience);

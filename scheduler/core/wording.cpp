@@ -164,7 +164,8 @@ std::string worker_lost_text(std::string_view worker, const Task& task, bool was
   }
   if (report == nullptr) return text;
   if (report->signal == kIllegalInstruction) text += ". The program may have been built for a newer CPU";
-  if (report->signal == kKillSignal && could_share_memory)
+  // With a reason, the supervisor has killed the process, and sharing would not have helped.
+  if (report->signal == kKillSignal && report->reason.empty() && could_share_memory)
     text += ". If the memory has run out: " + share_memory_text();
   if (!report->stack.empty()) text += "\n" + report->stack;
   std::string lines = lines_of(*report, task.id());

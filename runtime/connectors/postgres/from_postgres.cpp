@@ -216,7 +216,7 @@ class QueryReader final : public detail::PostgresReader {
     if (progress_.origin.content != kUnknownContent && progress_.origin.content != content) {
       warn_.refuse(Risk::kChangedInput,
                    "has read its whole result in an earlier run, but the query has other rows now. To read only the "
-                   "new rows in each run, set the option position. " +
+                   "new rows in later runs, set the option position, and take one of the next two steps. " +
                        warn_.how_to_read_again());
     }
     // The next run compares with this result, so the user needs to accept a change only once.

@@ -31,7 +31,7 @@ constexpr std::array<RiskFacts, 11> kRisks{{
     {"unfinished_input", "read the line as it is"},
     {"table_log", "read all files that match"},
     {"changed_program", "continue the old results with the new program"},
-    {"split_keys", "say that it is, or that you combine the results of the shards yourself"},
+    {"split_keys", "keep the separate results of each shard"},
 }};
 static_assert(kRisks.size() == static_cast<std::size_t>(Risk::kSplitKeys) + 1);
 
