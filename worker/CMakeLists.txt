@@ -42,6 +42,7 @@ penstock_library(penstock_worker
   system/control_groups.cpp
   system/cpu_affinity.cpp
   system/environment.cpp
+  system/heap_trimmer.cpp
   system/library_threads.cpp
   system/lifetime.cpp
   system/order_channel.cpp

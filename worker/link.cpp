@@ -240,7 +240,10 @@ void Link::cancelled(const std::vector<std::uint64_t>& tasks) {
   driver_->arrived(inbound_);
 }
 
-void Link::written() { session()->pump(); }
+void Link::written() {
+  session()->pump();
+  trimmer_.check();
+}
 
 void Link::beat() {
   if (options_.orders) options_.orders->flush();

@@ -20,6 +20,7 @@
 #include "worker/log.hpp"
 #include "worker/set_ups.hpp"
 #include "worker/system/black_box.hpp"
+#include "worker/system/heap_trimmer.hpp"
 #include "worker/system/order_channel.hpp"
 #include "worker/system/process_stat.hpp"
 #include "worker/values/value_server.hpp"
@@ -113,6 +114,7 @@ class Link final : private SchedulerLink::Owner {
   // Of the link's thread:
   std::unique_ptr<ValueServer> value_server_;  // null until it could be started
   UsageMeter& meter_ = UsageMeter::of_process();
+  HeapTrimmer trimmer_{options_.identity.memory_limit};
   bool said_no_values_ = false;
   bool said_stuck_ = false;
   std::optional<TimePoint> alone_since_;  // since then it has had neither tasks nor a connection, while it leaves
