@@ -124,7 +124,7 @@ class Dialler {
   void handle(const proto_link::Event& event) {
     std::vector<proto_link::Action> actions;
     dialler_.handle(event, now(), actions);
-    for (const auto& action : actions) std::visit([this](const auto& specific) { perform(specific); }, action);
+    for (const auto& action : actions) std::visit([this](const auto& specific) { this->perform(specific); }, action);
     const auto deadline = dialler_.next_deadline();
     if (!deadline) return;
     after_in_process(std::max(*deadline - now(), Duration{0}), [this, timer = ++timer_] {
