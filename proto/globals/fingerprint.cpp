@@ -32,13 +32,6 @@ constexpr Word kLongestUnnamed = Word{16} << 20;
 // A compiler may name an array by an address that is so far before it.
 constexpr Word kNearArray = 64;
 
-// These libraries keep the meaning of their functions, and their versions often differ between the machines of a cluster.
-bool is_language_runtime(std::string_view path) {
-  const std::string_view file = path.substr(path.rfind('/') + 1);
-  const auto has_prefix = [file](std::string_view prefix) { return file.starts_with(prefix); };
-  return std::ranges::any_of(std::array{"libc.so", "libm.so", "libstdc++.so", "libgcc_s.so", "ld-linux"}, has_prefix);
-}
-
 bool is_task_entry(std::string_view name) {
   return name.starts_with("_ZN8penstock6detail10Registered") && name.ends_with("5entryE");
 }
@@ -167,6 +160,7 @@ class CodeWalk {
     // An installed package such as BLAS is not read, so the versions of all such libraries count instead.
     const std::optional<detail::ModuleView> library = detail::view_module_of(target);
     if (!library) return;
+    // The runtime keeps the meaning of its functions, and its version often differs between the machines of a cluster.
     if (!is_language_runtime(library->path)) add_text(library->build_id);
     if (has_packages_) return;
     if (!own_libraries_) own_libraries_ = detail::own_libraries();

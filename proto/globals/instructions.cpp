@@ -208,6 +208,11 @@ std::vector<Instruction> decode(std::string_view code, Word address, Architectur
     library.option(handle, CS_OPT_DETAIL, CS_OPT_ON);
     decoded = library.allocate(handle);
   }
+  // Up to version 16, clang's UndefinedBehaviorSanitizer begins a function with a jump over six bytes of data.
+  if (constexpr std::size_t kPrefix = 8; !is_arm && code.size() > kPrefix && code.starts_with("\xEB\x06v2")) {
+    code.remove_prefix(kPrefix);
+    address += kPrefix;
+  }
   std::vector<Instruction> instructions;
   while (!code.empty()) {
     const auto* bytes = reinterpret_cast<const std::uint8_t*>(code.data());

@@ -29,7 +29,7 @@ class KnownCall {
   bool is_pure() const {
     if (has({"8penstock"})) return !has({"6Client", "9this_task", "4Cell", "log"});
     return manages_memory() || reads_clock() ||
-           is({"strlen", "strcmp", "bcmp", "abort", "__dynamic_cast", "__tls_get_addr"}) ||
+           is({"strlen", "strcmp", "bcmp", "abort", "__dynamic_cast", "__tls_get_addr", "__clang_call_terminate"}) ||
            begins({"mem", "__cxa_", "_Unwind", "__stack_chk", "__asan", "__ubsan", "__tsan", "pthread_mutex", "_ZNSa",
                    "_ZNSt7__cxx1112basic_string", "_ZNKSt7__cxx1112basic_string", "_ZSt9terminate", "__aarch64_"}) ||
            has({"__throw_", "_Rb_tree", "_Prime_rehash", "_Hash_bytes", "_error", "exception", "4absl",
@@ -37,11 +37,14 @@ class KnownCall {
   }
   // Its result can depend on the working directory. This knows only the runtime libraries of C and C++.
   bool uses_paths() const {
-    if (begins({"_Z"})) return has({"fstream", "filebuf", "basic_file", "filesystem"});
-    return has({"open", "stat", "access", "link", "dir", "exec", "spawn", "fork", "getcwd", "realpath", "ftw"}) ||
-           begins({"creat", "rename", "remove", "truncate", "chmod", "chown", "utime", "mkfifo", "mks", "mkos",
-                   "mkdtemp", "canonicalize", "glob", "fts", "wordexp", "system", "syscall"});
+    if (begins({"_Z"})) return has({"fstream", "filebuf", "basic_file", "filesystem", "4open"});
+    return has({"open", "stat", "access", "link", "dir", "exec", "spawn", "fork", "getcwd", "realpath", "ftw", "chmod",
+                "chown", "utime", "xattr", "mknod"}) ||
+           begins({"creat", "rename", "remove", "truncate", "mkfifo", "mks", "mkos", "mkdtemp", "canonicalize", "glob",
+                   "fts", "ftok", "getwd", "inotify", "pathconf", "wordexp", "system", "syscall"});
   }
+  // A sanitizer calls it with the address of a bad access, and does not use the variable there.
+  bool reports_fault() const { return begins({"__asan_report", "__ubsan_handle"}); }
   // time() is missing, because processes that start together get the same value.
   bool gives_entropy() const {
     return reads_clock() || has({"random_device"}) ||

@@ -53,6 +53,15 @@ bool is_installed_package(const std::filesystem::path& library) {
          library.string().find("-packages/") != std::string::npos;
 }
 
+// clang's AddressSanitizer puts unused bytes after each variable, and counts them in the size of its symbol.
+Symbol without_red_zone(Symbol variable) {
+  static const auto first_poisoned =
+      reinterpret_cast<Word (*)(Word, Word)>(dlsym(RTLD_DEFAULT, "__asan_region_is_poisoned"));
+  const Word end = first_poisoned != nullptr ? first_poisoned(variable.address, variable.size) : 0;
+  if (end > variable.address) variable.size = end - variable.address;
+  return variable;
+}
+
 Module* find_in(Module* list, Word address) {
   while (list != nullptr && !(list->whole.contains(address) && list->is_loaded)) list = list->next;
   return list;
@@ -74,6 +83,13 @@ bool is_foreign(std::string_view name) {
   constexpr std::array kSpaces{"8penstock", "4asio", "4absl", "4grpc", "9grpc_core", "6google", "6spdlog", "3fmt"};
   return name.starts_with('S') || (first.starts_with("__") && !first.starts_with("__tcf")) ||
          std::ranges::any_of(kSpaces, [name](const char* space) { return name.starts_with(space); });
+}
+
+bool is_language_runtime(std::string_view path) {
+  constexpr std::array kNames{"libc.so",      "libm.so",     "libpthread.so", "librt.so",
+                              "libstdc++.so", "libgcc_s.so", "ld-linux",      "linux-vdso"};
+  const std::string_view file = path.substr(path.rfind('/') + 1);
+  return std::ranges::any_of(kNames, [file](const char* name) { return file.starts_with(name); });
 }
 
 std::string Variable::label() const {
@@ -174,7 +190,7 @@ void Module::list_variables(Module& all) {
     } else if (symbol.name.starts_with("_ZGV")) {
       guards.emplace(symbol.name.substr(4), symbol.address);
     } else if (!is_foreign_data(symbol.address)) {
-      found.push_back(symbol);
+      found.push_back(without_red_zone(symbol));
     }
   }
   std::ranges::sort(found, is_listed_before);

@@ -48,6 +48,9 @@ std::string label_of(std::string_view name);
 // Returns whether a mangled name belongs to Penstock, to one of the libraries that it uses, or to the compiler.
 bool is_foreign(std::string_view name);
 
+// Returns whether this is the path of a runtime library of C or C++. The kernel's library, which has time(), counts too.
+bool is_language_runtime(std::string_view path);
+
 // A module exists until the process ends. Its variables do not change, so any thread may read them. The functions that
 // are not const need the lock of their caller.
 class Module {

@@ -174,20 +174,14 @@ class Search {
         add_words({address_of(entry), address_of(entry + 1)});
     }
     if (module_at(callee.address) != nullptr) return add(callee.address);
-    if (callee.name.empty() || known.is_pure()) return;
-    static const Word mathematics = base_of_library(address_of(dlsym(RTLD_DEFAULT, "expm1")));
-    static const Word libc = base_of_library(address_of(dlsym(RTLD_DEFAULT, "gnu_get_libc_version")));
-    const Word library = base_of_library(callee.address);
-    if (library != 0 && library == mathematics) return;
+    static const std::optional<detail::ModuleView> mathematics =
+        detail::view_module_of(address_of(dlsym(RTLD_DEFAULT, "expm1")));
+    if ((!reach_.is_pure && reach_.may_use_paths) || callee.name.empty() || known.is_pure()) return;
+    const std::optional<detail::ModuleView> library = detail::view_module_of(callee.address);
+    if (library && mathematics && library->base == mathematics->base) return;
     reach_.is_pure = false;
     // The search does not enter an installed package, so any of its functions may open a file.
-    reach_.may_use_paths |= library != libc && !is_foreign(callee.name);
-  }
-
-  // Returns 0 if no library has this address.
-  static Word base_of_library(Word address) {
-    const std::optional<detail::ModuleView> library = detail::view_module_of(address);
-    return library ? library->base : 0;
+    reach_.may_use_paths |= !is_foreign(callee.name) && !(library && is_language_runtime(library->path));
   }
 
   // Only templates of other libraries can contain code of the user.
@@ -227,6 +221,7 @@ class Search {
   }
 
   void note_arguments(const KnownCall& known, const std::array<Known, 2>& arguments) {
+    if (known.reports_fault()) return;
     const Word first = arguments[0].address;
     if (known.is({"__cxa_guard_acquire"})) guards_.insert(first), is_constructing_ = true;
     if (known.is({"__cxa_guard_release"})) is_constructing_ = false;

@@ -306,16 +306,16 @@ class PlanGlobals final : public TaskGlobals {
                         line_of_set_up(missed->name())));
   }
 
-  // A value with addresses, such as a map, cannot be compared. This process must then have prepared it, as set_up() would.
+  // A value with addresses, such as a map, cannot be compared. This process must then have changed it too, as set_up() would.
   static bool has_own_copy(const SentVariable& sent) {
     const Variable& variable = *sent.variable;
-    if (!variable.is_constructed()) return false;
     if (!sent.message->addresses().empty()) {
       const Baseline* const baseline = variable.baseline;
-      return baseline == nullptr || !baseline->is_complete || !baseline->is_current(variable);
+      return variable.is_constructed() && baseline != nullptr && !baseline->is_current(variable);
     }
+    if (sent.message->is_assigned()) return true;
     const std::shared_ptr<const v1::GlobalBlock> value = value_of(*sent.message);
-    return value && has_value(variable.address, *value);
+    return value && variable.is_constructed() && has_value(variable.address, *value);
   }
 
   // A worker within another program keeps its variables.
@@ -323,11 +323,11 @@ class PlanGlobals final : public TaskGlobals {
     const detail::MutexLock lock(process().mutex);
     if (!is_found_) find_variables();
     for (const SentVariable& each : has_begun_ ? std::vector<SentVariable>() : sent_) {
-      if (each.message->is_initial() || each.message->is_assigned() || has_own_copy(each)) continue;
+      if (each.message->is_initial() || has_own_copy(each)) continue;
       return absl::StrCat(
           "the program has changed the global variable '", each.message->name(),
           "', but this worker is a part of another process, which keeps its own value. Pass the value as an "
-          "argument, set it in that process too, or start the workers with penstock-worker");
+          "argument, set it in that process after penstock::init(), or start the workers with penstock-worker");
     }
     has_begun_ = true;
     return refusal_;

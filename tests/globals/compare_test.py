@@ -2,6 +2,7 @@
 """compare_test.py PROGRAM [KIND...] runs the cases of cases.cpp, and demands the serial result or a refusal with the variable's name.
 
 A KIND says how the program was built: `stripped`, `fixed` for one that is not position-independent, or `sanitized`.
+A `spilling` program keeps each pointer on the stack before it follows it, as clang does with a sanitizer and -O0.
 """
 
 import concurrent.futures
@@ -26,6 +27,7 @@ HAVE_REMEDY = ["map", "static_map", "function", "descriptor", "twister"]
 EITHER = {
     "fixed": ["function", "callback", "chosen_struct"],
     "sanitized": ["like_addresses"],  # All processes have their heap at the same address.
+    "spilling": ["pointer", "lazy_values", "two_pointers"],  # The code does not prove that these words are pointers.
 }
 RIGHT_IF_STRIPPED = "number struct string vector large_vector singleton other_thread constant_tables lazy_values".split()
 

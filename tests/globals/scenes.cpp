@@ -242,13 +242,16 @@ void serve(const std::string& address, const std::string& token, const std::stri
 
 void embedded_workers(const Client& client) {
   prices[1] = 42;
-  for (const std::string name : {"prepared", "unprepared"}) {
+  for (const std::string name : {"prepared", "unprepared", "without_init"}) {
     const std::string command = "'" + std::filesystem::read_symlink("/proc/self/exe").string() + "' serve " +
                                 client.address() + " '" + client.token() + "' " + name;
     const std::unique_ptr<FILE, int (*)(FILE*)> process(popen(command.c_str(), "w"), pclose);
-    const Client there = client.with({.worker = name});
     while (std::ranges::count(client.list_workers(), name, &penstock::WorkerInfo::name) == 0) usleep(1000);
-    std::cout << there.submit([] { return prices.contains(1) ? prices.at(1) : -1; }).get() << ' ';
+    try {
+      std::cout << client.with({.worker = name}).submit([] { return prices[1]; }).get() << '\n';
+    } catch (const penstock::TaskError& error) {
+      std::cout << error.what() << '\n';
+    }
   }
 }
 
@@ -323,8 +326,8 @@ void run(const std::string& name) {
 
 }  // namespace
 
-int main(int, char** argv) try {
-  penstock::init();
+int main(int argc, char** argv) try {
+  if (std::string_view(argv[argc - 1]) != "without_init") penstock::init();
   if (std::string_view(argv[1]) == "serve") {
     serve(argv[2], argv[3], argv[4]);
   } else {

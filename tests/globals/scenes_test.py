@@ -25,7 +25,7 @@ SCENES = {
     "result_in_an_array": "3: .*leaves its result in the global variable 'table'.*",
     "surroundings": r"0: one 9 C\.UTF-8 two 3 C",
     "surroundings_of_elements": "0: 0 0 0",
-    "embedded_workers": "3: 42 .*has changed the global variable 'prices', but this worker is a part of another process.*",
+    "embedded_workers": "0: 42(\n.*has changed the global variable 'prices', but this worker is a part of another process.*){2}",
     "missing_folder": "3: .*lacks the program's working directory '.*/gone'.*",
     "reduction": "0: 4950 9900 14850",
     "code_in_arguments": "0: 3 8 12",
@@ -43,7 +43,9 @@ def problem_of(program, name):
         done = subprocess.run([program, name], capture_output=True, text=True, cwd=folder, env={**os.environ, **variables})
         has_report = not variables or pathlib.Path(folder, "report.txt").read_text() == "heading\n"
     found = f"{done.returncode}: {done.stdout.strip()}"
-    is_good = re.fullmatch(SCENES[name], found, re.S) and (not done.stderr or "global variable" in found or done.returncode != 0) and has_report
+    # On a slow machine, the scheduler rightly advises more workers.
+    is_quiet = all("waits for workers: all of their threads are busy" in line for line in done.stderr.splitlines())
+    is_good = re.fullmatch(SCENES[name], found, re.S) and (is_quiet or "global variable" in found or done.returncode != 0) and has_report
     return "" if is_good else f"{name}: {found} {done.stderr}\n"
 
 
