@@ -296,10 +296,15 @@ class Runner {
   // is flushing, and no later run may come to finish that.
   bool continues_in_next_run(const Start& start) const {
     if (!is_saved_ || start.node->snapshotter() == nullptr) return false;
-    // Joined sources keep their own Graph objects, but share one coordinator.
-    const auto is_open = [coordinator = &start.node->snapshotter()->coordinator()](const Start& other) {
+    const auto is_open = [&start](const Start& other) {
+      // Joined sources keep their own Graph objects, but share one coordinator.
       NodeSnapshotter* const snapshotter = other.node->snapshotter();
-      return snapshotter != nullptr && &snapshotter->coordinator() == coordinator && !other.node->life()->refuses();
+      if (snapshotter == nullptr || &snapshotter->coordinator() != &start.node->snapshotter()->coordinator())
+        return false;
+      // A table that is refreshed never ends, and does not keep the other inputs from flushing.
+      const bool is_live_table =
+          other.control != nullptr && !other.control->is_finite() && only_feeds_tables(*other.node);
+      return !other.node->life()->refuses() && (!is_live_table || other.node.get() == start.node.get());
     };
     return std::ranges::any_of(sources_, is_open) || std::ranges::any_of(streams_, is_open) || awaits_shards(start);
   }

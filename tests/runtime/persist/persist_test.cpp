@@ -167,7 +167,7 @@ TEST_F(Persist, ASignalIsNoErrorIfOnlyOneInputOfAJoinHasEnded) {
     VirtualLoop loop;
     const auto finite = from_iterable(std::vector<std::string>{"a"}, {.loop = loop}).named("finite");
     const auto live = from_textfile("in", {.tail = true, .loop = loop}).named("live");
-    const auto both = finite.union_with(live.delay(1s).named("later"));
+    const auto both = finite.union_with(live.delay(1s).named("later")).named("both");
     const auto triples = both.partition(3).named("triples");
     triples.map([](const auto& three) { return three[0] + three[1] + three[2]; }).sink_to_textfile("out").named("out");
     both.sink([last](const std::string& line) {
@@ -184,20 +184,29 @@ TEST_F(Persist, ASignalIsNoErrorIfOnlyOneInputOfAJoinHasEnded) {
 }
 
 TEST_F(Persist, ASignalDoesNotCutTheLastFlushShort) {
-  VirtualLoop loop;
-  const auto numbers = from_iterable(std::vector{1, 2, 3}, {.loop = loop}).named("numbers");
-  const auto flushed = numbers.partition(10).named("batch").flatten().buffer(10).rate_limit(1s);
-  flushed.sink_to_textfile("out").named("out");
-  const auto clock = from_periodic([] { return 0; }, 1s, {.loop = loop});  // stops when run() has noticed the signal
-  clock.sink([](int /*tick*/) {});
-  flushed.sink([&clock](int number) {
-    if (number != 2) return;
-    std::raise(SIGTERM);
-    EXPECT_TRUE(becomes_true([&] { return !dynamic_cast<detail::SourceControl&>(*clock.pin()).is_running(); }));
-  });
-  numbers.persist("state.db");
-  EXPECT_EQ(detail::run_sources({numbers, clock}), 0);
-  EXPECT_EQ(content_of("out"), "1\n2\n3\n");
+  folder.write("table", "row\n");
+  for (const std::string name : {"alone", "with_table"}) {
+    VirtualLoop loop;
+    const auto numbers = from_iterable(std::vector{1, 2, 3}, {.loop = loop}).named("numbers");
+    Stream<int> input = numbers;
+    if (name == "with_table") {  // This source never ends.
+      const auto table = from_textfile("table", {.tail = true, .loop = loop}).named("table");
+      const auto same_key = [](const auto& /*element*/) { return 0; };
+      input = numbers.look_up(table).by(same_key, same_key).named("rows").pluck<0>();
+    }
+    const auto flushed = input.partition(10).named("batch").flatten().buffer(10).rate_limit(1s);
+    flushed.sink_to_textfile(name).named("out");
+    const auto clock = from_periodic([] { return 0; }, 1s, {.loop = loop});  // stops when run() has noticed the signal
+    clock.sink([](int /*tick*/) {});
+    flushed.sink([&clock](int number) {
+      if (number != 2) return;
+      std::raise(SIGTERM);
+      EXPECT_TRUE(becomes_true([&] { return !dynamic_cast<detail::SourceControl&>(*clock.pin()).is_running(); }));
+    });
+    numbers.persist(name + ".db");
+    EXPECT_EQ(detail::run_sources({numbers, clock}), 0) << name;
+    EXPECT_EQ(content_of(name), "1\n2\n3\n") << name;
+  }
 }
 
 TEST_F(Persist, ASignalStopsWaitingBehindAZip) {
