@@ -32,13 +32,13 @@ bool CsvParser::has_line(std::string_view text) const {
 // Skips the lines of skip_rows, and Excel's first line "sep=;". Returns false if more text is needed.
 bool CsvParser::skip_first_lines() {
   for (std::string_view text; has_line(text = unread()); consume_line(text)) {
-    const std::string_view line = text.substr(0, std::min<std::size_t>(size_of_line(text), options_.max_record_bytes));
-    if (line_ == 1 && options_.header && line.find('\0') != kNoEnd) {
-      give_up(
-          "its first line has zero bytes, as UTF-16 without a byte order mark has. Set the option encoding to "
-          "\"utf-16le\" or \"utf-16be\"");
-    }
     if (line_ <= options_.skip_rows) continue;
+    const std::string_view line = text.substr(0, std::min<std::size_t>(size_of_line(text), options_.max_record_bytes));
+    if (line_ - 1 == options_.skip_rows && options_.header && line.find('\0') != kNoEnd) {
+      give_up(
+          "its header has zero bytes, as UTF-16 or UTF-32 without a byte order mark has. Set the option encoding to "
+          "the right one of \"utf-16le\", \"utf-16be\", \"utf-32le\" and \"utf-32be\"");
+    }
     const bool names_separator = line_ == 1 && text.starts_with("sep=") && size_of_line(text) == 6;
     if (!names_separator) return true;
     if (dialect_.separator == 0) dialect_.separator = static_cast<unsigned char>(text[4]);
