@@ -31,8 +31,7 @@ struct Command {
 
 // Names the program, and the source if it has a name. The arguments may be passwords.
 std::string subject_of(const Out& out, const detail::ChildCommand& command) {
-  const std::string name = out.node().name();
-  return command.text() + (name == out.node().life()->kind() ? "" : " of the source '" + name + "'");
+  return command.text() + (out.node().life()->is_named() ? " of the source '" + out.node().name() + "'" : "");
 }
 
 [[noreturn]] void cannot_start(const Out& out, const detail::ChildCommand& command, std::string why) {
@@ -61,7 +60,7 @@ class Run {
         child_(waitable(out, command.child)),
         output_(out.executor(), child_.take_output()),
         exit_(out.executor(), child_.take_exit()),
-        splitter_("from_process(" + command.child.text() + ")", options_.delimiter, options_.max_line_bytes) {
+        splitter_("from_process(" + subject_of(out, command.child) + ")", options_.delimiter, options_.max_line_bytes) {
   } catch (const std::system_error& error) {
     cannot_start(out, command.child, error.code().message());
   }
