@@ -109,12 +109,12 @@ class Link final : private SchedulerLink::Owner {
   std::atomic<LinkEnd::Reason> left_because_{LinkEnd::Reason::kLeft};
   proto_service::Warnings warnings_{log(), "stored values"};
   proto_profile::Recordings recordings_;
+  HeapTrimmer trimmer_{options_.identity.memory_limit};
   Inbound inbound_;  // reused by each message
 
   // Of the link's thread:
   std::unique_ptr<ValueServer> value_server_;  // null until it could be started
   UsageMeter& meter_ = UsageMeter::of_process();
-  HeapTrimmer trimmer_{options_.identity.memory_limit};
   bool said_no_values_ = false;
   bool said_stuck_ = false;
   std::optional<TimePoint> alone_since_;  // since then it has had neither tasks nor a connection, while it leaves
