@@ -144,7 +144,8 @@ TEST(TimeoutsOfProcesses, OtherTasksOfTheWorkerFinishFirst) {
   EXPECT_THROW(stuck.get(), TaskTimedOut);
   door.open();
   EXPECT_EQ(slow.get(), before);
-  EXPECT_NE(client.submit(process).get(), before);
+  // A worker reports the timeout before it leaves, so its free thread may still get a task in between.
+  EXPECT_TRUE(becomes_true([&] { return client.submit(process).get() != before; }));
 }
 
 TEST(TimeoutsOfProcesses, ATaskThatWaitsForOthersRunsElsewhere) {
