@@ -184,7 +184,7 @@ void surroundings(const Client& client) {
 
 // Quick elements share a task, so the change falls into the middle of one.
 template <class Function, class Change>
-void change_between_elements(const Client& client, Function function, Change change) {
+void change_between_elements(const Client& client, Function function, const Change& change) {
   constexpr long kEach = 2001;
   long wrong = 0;
   penstock::Stream<long> rounds;

@@ -58,7 +58,9 @@ inline bool is_slow_worker(Word id) {
     known = id;
     sockaddr_un name{.sun_family = AF_UNIX, .sun_path = {}};
     std::snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "penstock-bench-slow-%u", static_cast<unsigned>(id));
-    slow = bind(socket(AF_UNIX, SOCK_STREAM, 0), reinterpret_cast<const sockaddr*>(&name), sizeof name) == 0;
+    const int holder = socket(AF_UNIX, SOCK_STREAM, 0);  // It stays open until the process ends.
+    if (holder < 0) fail("no socket");
+    slow = bind(holder, reinterpret_cast<const sockaddr*>(&name), sizeof name) == 0;
   }
   return slow;
 }

@@ -139,7 +139,7 @@ TEST_F(FromCsv, NamesTheOptionForOtherEncodings) {
 TEST_F(FromCsv, NamesTheEncodingsOfUtf16WithoutAMark) {
   const std::string text = utf16(u"id,item\n1,tea\n");
   EXPECT_THAT(csv(text), ElementsAre(HasSubstr("encoding to the right one of \"utf-16le\"")));
-  EXPECT_THAT(csv(std::string("a\0\nid,item\n1,tea\n", 17), {.skip_rows = 1}), ElementsAre(HasSubstr("tea")));
+  EXPECT_THAT(csv(std::string(1, '\0') + "\nid,item\n1,tea\n", {.skip_rows = 1}), ElementsAre(HasSubstr("tea")));
   EXPECT_THAT(csv(text, {.encoding = "utf-16le"}), ElementsAre(HasSubstr("tea")));
 }
 
