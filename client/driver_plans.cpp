@@ -10,6 +10,7 @@
 #include "penstock/detail/tasks/task_context.hpp"
 #include "penstock/error.hpp"
 #include "proto/globals/fingerprint.hpp"
+#include "proto/globals/instructions.hpp"
 
 namespace penstock::client {
 namespace {
@@ -112,6 +113,8 @@ detail::PlanPtr Driver::call_plan(const CallPlans::Call& call) {
 
 detail::PlanPtr Driver::find_call_plan(CallPlans::Call call, absl::FunctionRef<detail::Stage()> make_stage) {
   detail::check_cluster();
+  // This loads Capstone. If the first plan did that, the new library would replace that plan and its measured run time.
+  if (call.entry != nullptr && !options_.has_thread_workers) proto_globals::decoder_problem();
   bool is_new = false;
   const auto make = [&](const TaskOptions& with) -> detail::PlanPtr {
     is_new = true;
