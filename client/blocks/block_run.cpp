@@ -12,7 +12,6 @@
 // - A live source sends *runs* of messages instead. read_runs() gives each to a FileParser of its own.
 #include <algorithm>
 #include <chrono>
-#include <ctime>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -29,6 +28,7 @@
 #include "penstock/this_task.hpp"
 #include "runtime/files/object_store.hpp"
 #include "runtime/loop/turn.hpp"
+#include "runtime/process/cpu_time.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
 #include "runtime/sources/text/file_parser.hpp"
@@ -61,12 +61,6 @@ constexpr std::uint64_t kRecordsBetweenClocks = 8;
 constexpr std::size_t kShownRecords = 2;
 // A block should take many times as long as the client needs to merge its results.
 constexpr std::chrono::nanoseconds kWorkForPartial = std::chrono::microseconds{24};
-
-std::chrono::nanoseconds cpu_time_of_thread() {
-  timespec now{};
-  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-  return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
-}
 
 // The decoded constants of a plan, which all of its tasks on this worker share.
 struct BoundBlock {

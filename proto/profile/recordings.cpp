@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <csignal>
-#include <ctime>
 #include <functional>
 #include <random>
 #include <stdexcept>
@@ -23,6 +22,7 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "proto/profile/sampler.hpp"
 #include "proto/profile/stack_names.hpp"
+#include "runtime/process/cpu_time.hpp"
 
 namespace penstock::proto_profile {
 
@@ -109,12 +109,6 @@ bool is_shared_work(Recording& recording, const ThreadWork& work) {
          (recording.subject.worker == nullptr || recording.runs_task);
 }
 
-Clock::duration own_cpu_time() {
-  timespec time{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-}
-
 // The work of the one thread that samples for all recordings. In each round it pauses, takes the stacks, and counts
 // each for the recordings that it belongs to. The thread ends when no recording is left.
 class SamplingThread {
@@ -148,13 +142,13 @@ class SamplingThread {
   void sample_with(Sampler& sampler) {
     Clock::time_point counted = Clock::now();
     Clock::time_point next_search = counted;
-    Clock::duration used = own_cpu_time();
+    Clock::duration used = detail::cpu_time_of_thread();
     while (take_requests(false)) {
       if (counted >= next_search) {
         find_threads(sampler);
         next_search = counted + kBetweenThreadSearches;
       }
-      const Clock::duration before = std::exchange(used, own_cpu_time());
+      const Clock::duration before = std::exchange(used, detail::cpu_time_of_thread());
       pause(used - before);
       // Only whole sample periods count. The rest of the time is left for the next round.
       const auto periods = (Clock::now() - counted) / kSamplePeriod;
