@@ -89,6 +89,9 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
                       COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/persist/faults.py ${PROJECT_BINARY_DIR})
     set_tests_properties(persist_planted_faults PROPERTIES LABELS "release;rebuilds" PROCESSORS 2 COST 100)
     penstock_allow_silence(2400 persist_planted_faults)
+    penstock_add_test(NAME persist_faults_can_be_planted
+                      COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/persist/faults.py --check)
+    set_tests_properties(persist_faults_can_be_planted PROPERTIES LABELS unit)
   endif()
 endif()
 

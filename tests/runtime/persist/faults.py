@@ -3,6 +3,7 @@
 
 Build the preset dev first. The script compiles a changed copy of one source file, and links it before the libraries. So it
 changes no file of the project. It checks two faults at a time. PENSTOCK_FAULT chooses the rules that contain its text.
+With --check instead of a folder, it only checks that each fault can still be planted.
 """
 
 import concurrent.futures
@@ -134,7 +135,7 @@ FAULTS = [
     Fault("a watermark interval ends when results are due", "client/blocks/watermark_intervals.cpp",
           "if (watermark_ < due_) return false;", "return false;", BLOCKS),
     Fault("elements behind the watermark are not folded", "client/streams/steps/window_steps.cpp",
-          "if (has_elements_ && !is_plain)", "if (false)", BLOCKS),
+          "has_elements_ = has_elements_ || rules.has_elements;", "", BLOCKS),
     Fault("a join waits for the earlier elements of all queues", "runtime/graph/sequence/sequencer.cpp",
           "&& SequenceTracker::earliest_of(trackers_) == input->tracker.get()", "", GRAPHS),
     Fault("an input leads only until a tracker changes", "runtime/graph/sequence/sequencer_input.hpp",
@@ -209,6 +210,8 @@ def main():
     for fault in faults:
         if (ROOT / fault.file).read_text().count(fault.old) != 1:
             sys.exit(f"{fault.file} has changed: update the fault '{fault.rule}'")
+    if sys.argv[1:] == ["--check"]:
+        return 0
     controls = {fault.test: dataclasses.replace(fault, rule="no fault", new=fault.old) for fault in faults}
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         calm = {test: pool.submit(check, build, control, None) for test, control in controls.items()}
