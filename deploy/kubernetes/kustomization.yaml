@@ -2,6 +2,7 @@
 #
 #   kubectl -n default create secret generic penstock --from-file=token=<(openssl rand -hex 16 | tr -d '\n')
 #   kubectl apply -k deploy/kubernetes
+#   kubectl -n default rollout status deployment/penstock-scheduler
 #
 # The dashboard has a login. These commands print a link, and make it work on your machine:
 #

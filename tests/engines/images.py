@@ -36,8 +36,9 @@ class Images:
     def __init__(self, folder: Path, programs: Iterable[Path]) -> None:
         """All images share a layer with a shell, and with the libraries of these programs."""
         self.folder = folder
-        # Penstock loads simdjson with dlopen(), so ldd does not show it.
-        paths = ["/bin/sh", "/bin/bash", "/bin/sleep", *map(str, Path("/usr/lib").glob("*/libsimdjson.so.*"))]
+        # Penstock loads these libraries with dlopen(), so ldd does not show them.
+        loaded = [path for name in ("simdjson", "capstone") for path in Path("/usr/lib").glob(f"*/lib{name}.so.*")]
+        paths = ["/bin/sh", "/bin/bash", "/bin/sleep", *map(str, loaded)]
         paths += re.findall(r"(/\S+) \(0x", subprocess.check_output(["ldd", *paths, *programs], text=True))
         files = {path: Path(path).read_bytes() for path in sorted(set(paths))}
         self.base = self.layer(files | {"/etc/passwd": b"penstock:x:10001:10001::/nonexistent:/bin/sh\n"})

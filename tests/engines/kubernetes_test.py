@@ -42,7 +42,8 @@ def documented(heading: str, block: int = 0) -> str:
 
 
 def commands_in(file: str) -> str:
-    return "\n".join(re.findall(r"^#   (.*)", Path("deploy", file).read_text(), re.M))
+    """Leaves out port-forward, which never ends."""
+    return "\n".join(re.findall(r"^#   (?!.*port-forward)(.*)", Path("deploy", file).read_text(), re.M))
 
 
 def shell(commands: str) -> str:
