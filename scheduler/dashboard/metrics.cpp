@@ -184,8 +184,8 @@ void add_peers(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
                  "worker", cpu));
   }
   const Counters& counters = snapshot.counters;
-  out.push_back(
-      counter("penstock_workers_lost_total", "Workers that crashed or lost their connection.", counters.workers_lost));
+  out.push_back(counter("penstock_workers_lost_total", "Worker processes that crashed or lost their connection.",
+                        counters.workers_lost));
   out.push_back(
       counter("penstock_clients_lost_total", "Clients that left with unfinished tasks.", counters.clients_lost));
   out.push_back(

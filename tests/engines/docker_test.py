@@ -5,7 +5,7 @@ import re
 import shutil
 import subprocess
 
-from engine import SOURCE, main, run, skip, stop, wait_for_machines, wait_until
+from engine import SOURCE, count_workers, main, run, skip, stop, wait_for_machines, wait_until
 
 NAME = f"penstock-test-{os.getpid()}"
 APP = "/usr/local/bin/checked_stream"
@@ -57,7 +57,7 @@ def swarm_updates_all_services_in_the_middle_of_a_stream(cluster):
         wait_until(lambda: run(f"docker ps --format '{{{{.Image}}}}' --filter name={NAME}_worker").split() == [new] * 3,
                    "the old workers to stop")
         log = run(f"docker logs $(docker ps --quiet --filter name={NAME}_scheduler) 2>&1")
-        assert log.count("is leaving") == 3 and "died" not in log, log
+        assert count_workers(log, "is leaving") == 3 and "died" not in log, log
         run(f"docker service update --force --detach {NAME}_scheduler")
         stream.wait_for_log("reconnected to the scheduler")
         stop(stream)

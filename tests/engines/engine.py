@@ -84,6 +84,11 @@ def wait_for_machines(stream, count, seconds=60):
     stream.wait_for_log(rf"(?s)(ran on .*?){{{count}}}", seconds)
 
 
+def count_workers(log, event):
+    """Counts this event in a scheduler's log, but not for the own processes of clients, whose names have a plus sign."""
+    return len(re.findall(rf"worker '[^'+]+' {event}", log))
+
+
 def stop(*processes):
     """Stops one process after the other. A stream succeeds only if all of its results were right."""
     for process in processes:

@@ -6,7 +6,7 @@ import re
 import signal
 import socket
 
-from engine import BRIDGE, SOURCE, main, run, skip, stop, wait_for_machines, wait_until
+from engine import BRIDGE, SOURCE, count_workers, main, run, skip, stop, wait_for_machines, wait_until
 
 CONFIGURATION = """
 ClusterName=test
@@ -72,7 +72,8 @@ def runs_a_cluster_in_one_allocation(cluster):
     assert job.wait(100) == 0, output.read_text()
     text = output.read_text()
     assert "3000 elements, 0 lost, 0 wrong" in text and text.count("ran on node") == 3 and "is lost" not in text, text
-    assert text.count("joined with") == text.count('it has certificate "worker"') == 6 and "token" not in text, text
+    assert count_workers(text, "joined with") == 6, text
+    assert text.count("joined with") == text.count('it has certificate "worker"') and "token" not in text, text
     local = cluster.stream(20, 1_000_000, 3, "srun -n1 -c2")
     wait_for_machines(local, 3)
     stop(local)
@@ -96,7 +97,7 @@ def scales_and_loses_a_node(cluster):
     stream = cluster.stream()
     wait_for_machines(stream, 3)
     kill_node(first, nodes[first])
-    cluster.wait_for_metric("workers_lost_total", 1)
+    cluster.wait_for_metric("workers_lost_total", 2)  # the worker and the stream's own process
     stop(stream)
     launcher.wait_for_log(r"connected to the scheduler at \S+ as \S+-6 ", 100)  # replaces the minimum
     stop(launcher)
