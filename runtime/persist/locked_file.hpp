@@ -26,6 +26,16 @@ inline constexpr const char* kSettingsForWriting =
     "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -4096;"
     " PRAGMA secure_delete = FAST; PRAGMA journal_size_limit = 67108864";
 
+// Truncating the log is safe only while it has one transaction. A loss of power may leave the beginning of the log, and
+// whole transactions in there would replace newer pages. After this checkpoint, the next transaction begins a new log.
+inline constexpr const char* kEndLog = "PRAGMA wal_checkpoint(RESTART)";
+inline constexpr const char* kTruncateLog = "PRAGMA wal_checkpoint(TRUNCATE)";
+
+// Gives the free pages of the file and its log back to the file system.
+inline void vacuum(Database& database) {
+  for (const char* const sql : {kEndLog, "VACUUM", kTruncateLog}) database.run(sql);
+}
+
 // A lock on the whole file, which also excludes other users of SQLite. It replaces SQLite's own locks, because a
 // process loses those when it closes any descriptor of the file, such as that of a backup. This lock stays.
 class FileClaim {

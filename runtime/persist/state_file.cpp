@@ -191,10 +191,11 @@ void StateFile::commit(const FileHeader& header, const SnapshotContent& snapshot
     if (!is_adopted_) {
       database_->run(kSettingsForWriting);
       database_->adopt();
+      database_->run(kEndLog);
     }
     write_all(header, snapshot, stored);
     // Otherwise the tables may be only in the log, and the file alone would look like a new one.
-    if (!is_adopted_) database_->run("PRAGMA wal_checkpoint(TRUNCATE)");
+    if (!is_adopted_) database_->run(kTruncateLog);
   } catch (const DatabaseError& error) {
     database_->roll_back();
     throw Unavailable("cannot write a snapshot to '" + shown_ + "': " + error.what());
@@ -218,7 +219,7 @@ void StateFile::shrink() {
     // After a failure, it tries again only when the free space has doubled. The member stays set if VACUUM throws.
     if (free < kLeastFreeBytes + 2 * free_after_failure_ || 2 * free < size()) return;
     free_after_failure_ = free;
-    database_->run("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");
+    vacuum(*database_);
     free_after_failure_ = 0;
   } catch (const DatabaseError& error) {
     log(LogLevel::kWarning, "persist", "cannot shrink the state file '" + shown_ + "': " + error.what());

@@ -84,7 +84,7 @@ ResultFile::ResultFile(const std::string& path, const std::string& shown)
                      "; PRAGMA user_version = " + std::to_string(kResultsFormat) + ";" + kResultTables);
     });
     // is_at() does not look into the log.
-    database_->run("PRAGMA wal_checkpoint(TRUNCATE)");
+    database_->run(kTruncateLog);
     sync_folder_of(path_);
   } catch (const DatabaseError& error) {
     refuse("open", error);
@@ -209,7 +209,7 @@ void ResultFile::remove(const std::optional<std::string>& name) {
   const MutexLock lock(file_mutex_);
   try {
     transact([&]() PENSTOCK_REQUIRES(file_mutex_) { delete_versions(name ? "name = ?" : kIsOldVersion, name); });
-    if (database_->number("PRAGMA freelist_count") > 0) database_->run("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");
+    if (database_->number("PRAGMA freelist_count") > 0) vacuum(*database_);
   } catch (const DatabaseError& error) {
     refuse("shrink", error);
   }

@@ -1,7 +1,10 @@
 // Persisted programs that are idle, short of memory, or crash again and again.
 #include <sqlite3.h>
+#include <unistd.h>
 
 #include <csignal>
+#include <filesystem>
+#include <functional>
 #include <ranges>
 #include <thread>
 
@@ -43,6 +46,48 @@ TEST_F(Upkeep, AnIdleStreamWritesNothing) {
     EXPECT_NE(after.size(), before.size());
     loop.advance(1min);
     EXPECT_TRUE(log() == after);
+  }
+}
+
+TEST_F(Upkeep, APartlyTruncatedLogBringsNoOlderSnapshotBack) {
+  // Adds 1 in each of so many snapshots, and returns the total. `copy` gets the files as a kill would leave them.
+  const auto count = [](const std::string& path, int snapshots, const std::string& copy = "") {
+    long total = 0;
+    const Stream<long> in;
+    in.accumulate(std::plus<>(), 0L).named("total").sink([&total](long sum) { total = sum; });
+    const Persistence state = in.persist(path);
+    for (int i = 0; i < snapshots; ++i) {
+      in.emit(1);
+      state.save();
+    }
+    for (const char* const suffix : {"", "-wal"}) {
+      if (!copy.empty()) std::filesystem::copy_file(path + suffix, copy + suffix);
+    }
+    return total;
+  };
+  ASSERT_EQ(count("killed.db", 5, "state.db"), 5);
+
+  // The next run takes a snapshot at its start, and then truncates the log.
+  static std::string file;
+  static std::string log;
+  log.clear();
+  int (*const keep_files)(int, off_t) = [](int descriptor, off_t size) {
+    if (size == 0 && log.empty()) {
+      file = content_of("state.db");
+      log = content_of("state.db-wal");
+    }
+    return ftruncate(descriptor, size);
+  };
+  sqlite3_vfs* const vfs = sqlite3_vfs_find("unix");
+  ASSERT_EQ(vfs->xSetSystemCall(vfs, "ftruncate", reinterpret_cast<sqlite3_syscall_ptr>(keep_files)), SQLITE_OK);
+  EXPECT_EQ(count("state.db", 1), 6);
+  vfs->xSetSystemCall(vfs, "ftruncate", nullptr);
+  ASSERT_FALSE(log.empty());
+
+  for (std::size_t size = 0; size < log.size(); size += 4096) {
+    folder.write("state.db", file);
+    folder.write("state.db-wal", log.substr(0, size));
+    EXPECT_EQ(count("state.db", 1), 6) << "with " << size << " bytes of the log";
   }
 }
 
