@@ -9,6 +9,7 @@
 #include <span>
 
 #include "penstock/detail/mutex.hpp"
+#include "runtime/process/for_each_module.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -87,16 +88,11 @@ int replace_imports(absl::FunctionRef<bool(std::string_view path)> is_wanted, Re
   static Mutex mutex;  // one thread must not protect a page again while another one writes to it
   const MutexLock lock(mutex);
   int replaced = 0;
-  auto visit = [&](const dl_phdr_info& info) {
+  for_each_module([&](const dl_phdr_info& info) {
     if (is_wanted(info.dlpi_name != nullptr ? info.dlpi_name : ""))
       replaced += ImportingModule(info).replace(replacement_of);
-  };
-  dl_iterate_phdr(
-      [](dl_phdr_info* info, std::size_t, void* function) {
-        (*static_cast<decltype(visit)*>(function))(*info);
-        return 0;
-      },
-      &visit);
+    return false;
+  });
   return replaced;
 }
 

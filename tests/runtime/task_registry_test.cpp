@@ -134,7 +134,8 @@ TEST(TaskRegistry, RefusesTasksOfAModuleWithoutABuildId) {
 
 TEST(TaskRegistry, LooksUpWhileAPluginComesAndGoes) {
 #if defined(__SANITIZE_THREAD__) && defined(__clang__)
-  GTEST_SKIP() << "with this sanitizer, module.cpp cannot hold the lock of the dynamic linker that this test is about";
+  GTEST_SKIP()
+      << "with this sanitizer, for_each_module() cannot hold the lock of the dynamic linker that this test is about";
 #endif
   std::atomic<bool> done = false;
   std::vector<std::thread> threads;
