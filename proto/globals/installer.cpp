@@ -17,10 +17,13 @@ bool is_generator(const SentVariable& sent) {
   return sent.message->is_generator() || !Generator::twisters_in(sent.variable->range(), "").empty();
 }
 
-// An unused engine begins with its seed. If that is time(), other processes have started in the same second.
+const std::time_t time_of_loading = std::time(nullptr);
+
+// An unused engine begins with its seed. If that is time(), other processes have started in the same second. The range is
+// short, because a random seed within it causes a refusal.
 bool is_recent_time(Word seed) {
-  constexpr Word kMonth = Word{30} * 24 * 3600;
-  return static_cast<Word>(std::time(nullptr)) - seed < kMonth;
+  constexpr Word kLongestStart = 3600;  // seconds in which earlier initialisers may have run
+  return seed >= static_cast<Word>(time_of_loading) - kLongestStart && seed <= static_cast<Word>(std::time(nullptr));
 }
 
 }  // namespace
