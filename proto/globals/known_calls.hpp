@@ -43,8 +43,10 @@ class KnownCall {
            begins({"creat", "rename", "remove", "truncate", "mkfifo", "mks", "mkos", "mkdtemp", "canonicalize", "glob",
                    "fts", "ftok", "getwd", "inotify", "pathconf", "wordexp", "system", "syscall"});
   }
-  // A sanitizer calls it with the address of a bad access, and does not use the variable there.
-  bool reports_fault() const { return begins({"__asan_report", "__ubsan_handle"}); }
+  // A sanitizer calls it with the address of an access, and does not use the variable there.
+  bool checks_access() const {
+    return begins({"__asan_report", "__ubsan_handle", "__tsan_read", "__tsan_write", "__tsan_unaligned"});
+  }
   // time() is missing, because processes that start together get the same value.
   bool gives_entropy() const {
     return reads_clock() || has({"random_device"}) ||

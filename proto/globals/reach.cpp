@@ -221,7 +221,7 @@ class Search {
   }
 
   void note_arguments(const KnownCall& known, const std::array<Known, 2>& arguments) {
-    if (known.reports_fault()) return;
+    if (known.checks_access()) return;
     const Word first = arguments[0].address;
     if (known.is({"__cxa_guard_acquire"})) guards_.insert(first), is_constructing_ = true;
     if (known.is({"__cxa_guard_release"})) is_constructing_ = false;

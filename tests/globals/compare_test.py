@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """compare_test.py PROGRAM [KIND...] runs the cases of cases.cpp, and demands the serial result or a refusal with the variable's name.
 
-A KIND says how the program was built: `stripped`, `fixed` for one that is not position-independent, or `sanitized`.
+A KIND says how the program was built: `stripped`, `fixed` for one that is not position-independent, `sanitized`
+or `thread_sanitized`.
 A `spilling` program keeps each pointer on the stack before it follows it, as clang does with a sanitizer and -O0.
 """
 
@@ -28,6 +29,8 @@ EITHER = {
     "fixed": ["function", "callback", "chosen_struct"],
     "sanitized": ["like_addresses"],  # All processes have their heap at the same address.
     "spilling": ["pointer", "lazy_values", "two_pointers"],  # The code does not prove that these words are pointers.
+    # That sanitizer hides the construction of static variables, and its calls hide how a small generator changes.
+    "thread_sanitized": ["constant_tables", "static_twister", "small_engine", "own_generator"],
 }
 RIGHT_IF_STRIPPED = "number struct string vector large_vector singleton other_thread constant_tables lazy_values".split()
 

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""scenes_test.py PROGRAM [NAME...] runs the programs of scenes.cpp, and compares their status and output."""
+"""scenes_test.py PROGRAM [NAME...] runs the programs of scenes.cpp, and compares their status and output.
+
+With -NAME, it runs all programs but that one.
+"""
 
 import os
 import pathlib
@@ -50,4 +53,5 @@ def problem_of(program, name):
 
 
 if __name__ == "__main__":
-    sys.exit("".join(problem_of(os.path.abspath(sys.argv[1]), name) for name in sys.argv[2:] or SCENES) or 0)
+    chosen = [name for name in sys.argv[2:] if not name.startswith("-")] or [name for name in SCENES if f"-{name}" not in sys.argv]
+    sys.exit("".join(problem_of(os.path.abspath(sys.argv[1]), name) for name in chosen) or 0)

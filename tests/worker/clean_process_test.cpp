@@ -63,6 +63,9 @@ TEST(CleanProcess, ItsMemoryIncludesThatOfItsTools) {
 }
 
 TEST(CleanProcess, AForkedChildDoesNotCountTheMemoryThatItShares) {
+#ifdef __SANITIZE_THREAD__
+  GTEST_SKIP() << "ThreadSanitizer's own memory is larger than the shared one, and changes in both processes";
+#endif
   const std::vector<char> shared(64 * kMebibyte, 'x');
   const pid_t child = fork();
   if (child == 0) pause();

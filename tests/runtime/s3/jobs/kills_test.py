@@ -12,12 +12,19 @@ from pathlib import Path
 from job_case import PATIENCE, JobCase, prices_in, servers
 
 
+def is_symbolizer(pid):
+    """That helper belongs to clang's sanitizers. If it is killed, its parent dies of SIGPIPE."""
+    with contextlib.suppress(OSError):
+        return Path(f"/proc/{pid}/comm").read_text() == "llvm-symbolizer\n"
+    return False
+
+
 def children_of(pid):
     found = []
     for path in Path(f"/proc/{pid}/task").glob("*/children"):
         with contextlib.suppress(OSError):
             found += map(int, path.read_text().split())
-    return found
+    return [child for child in found if not is_symbolizer(child)]
 
 
 def workers_of(pid):
