@@ -189,9 +189,9 @@ void StateFile::commit(const FileHeader& header, const SnapshotContent& snapshot
                        const std::vector<std::size_t>& stored) {
   try {
     if (!is_adopted_) {
+      database_->run(kEndLog);  // A savepoint has no log, and SQLite refuses this right after it has got one.
       database_->run(kSettingsForWriting);
       database_->adopt();
-      database_->run(kEndLog);
     }
     write_all(header, snapshot, stored);
     // Otherwise the tables may be only in the log, and the file alone would look like a new one.
