@@ -15,6 +15,8 @@ make_root() {
   micromamba create --yes --quiet --prefix "$root/usr" --relocate-prefix /usr --override-channels --channel conda-forge \
     bash coreutils diffutils findutils gawk grep gzip sed tar util-linux "sysroot_linux-${machine/x86_64/64}=2.28"
   mv "$root"/usr/*-conda-linux-gnu/sysroot/lib64 "$root/lib64"
+  mkdir -p "$root/usr/lib/locale"
+  mv "$root"/usr/*-conda-linux-gnu/sysroot/usr/lib64/locale/C.utf8 "$root/usr/lib/locale"  # RHEL 8 always has this locale
   rm -rf "$root"/usr/{*-conda-*,conda-meta,include,share/doc,ssl,bin/python*}
   cp "$(command -v micromamba)" "$root/usr/bin"
   ln -sf bash "$root/usr/bin/sh"

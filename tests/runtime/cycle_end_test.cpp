@@ -166,7 +166,6 @@ TEST_F(Unflushed, ElementsAreLoggedWhenAnEndedGraphIsDestroyed) {
 }
 
 TEST_F(Unflushed, EachNodeThatLosesElementsWithoutCloseOrDrainIsLoggedOnce) {
-  VirtualLoop loop;
   for (const bool closes : {true, false}) {
     {
       const Stream<int> in(loop);

@@ -363,10 +363,12 @@ TEST_F(DashboardServer, LimitsABodyAndAFieldInEveryForm) {
   EXPECT_THAT(exchange(chunked + "3\r\nabc\r\n0\r\n\r\n"), StartsWith("HTTP/1.1 405 "));
   for (const std::string& bytes :
        {chunked + "800\r\n" + std::string(0x800, 'a') + "\r\n0\r\n\r\n", "GET /" + std::string(100'000, 'a'),
-        chunked + "1;" + std::string(1 << 20, 'a'), begin + "Content-Length: 2000\r\n\r\n" + std::string(2000, 'a'),
+        begin + "Content-Length: 2000\r\n\r\n" + std::string(2000, 'a'),
         begin + "Cookie: " + std::string(70'000, 'a') + "\r\n\r\n"}) {
     EXPECT_THAT(exchange(bytes), ::testing::ContainsRegex("^HTTP/1.1 4(13|31) ")) << bytes.substr(0, 90);
   }
+  // Newer versions of Beast have a limit of their own for the extension of a chunk, and call a longer one malformed.
+  EXPECT_THAT(exchange(chunked + "1;" + std::string(1 << 20, 'a')), ::testing::ContainsRegex("^HTTP/1.1 4(00|13|31) "));
   expect_alive();
 }
 

@@ -56,7 +56,7 @@ class Resuming : public SecureCluster {
     first.mutable_resume()->set_attempt(attempt);
     first.mutable_resume()->set_received(received);
     const Greeted call(credentials_of(who), address_, first);
-    if (!call.status.ok()) EXPECT_TRUE(proto_link::is_own_answer(*call.context));
+    EXPECT_TRUE(call.status.ok() || proto_link::is_own_answer(*call.context));
     return call.status.error_code();
   }
 

@@ -47,8 +47,8 @@ TEST(Hints, AFileShowsMostOfItsLinesToEachBranch) {
   const auto passes = [&](int one_in) {
     return lines.filter([one_in](const std::string& line) { return std::stoi(line) % one_in == 0; });
   };
-  const auto& all = passes(1).unique().attach<Hinted<std::string>>();
-  const auto& few = passes(100).attach<Hinted<std::string>>();
+  auto& all = passes(1).unique().attach<Hinted<std::string>>();
+  auto& few = passes(100).attach<Hinted<std::string>>();
   lines.start();
   loop.advance(1s);
   ASSERT_EQ(all.received.size(), 3000U);
@@ -61,8 +61,8 @@ TEST(Hints, HaveTheTimesOfAMemberButNotOfAFunction) {
   const Stream<std::vector<Visit>> batches;
   const auto visits = batches.flatten();
   int calls = 0;
-  const auto& by_member = visits.event_time(&Visit::time).attach<Hinted<Visit>>();
-  const auto& by_function =
+  auto& by_member = visits.event_time(&Visit::time).attach<Hinted<Visit>>();
+  auto& by_function =
       visits.event_time([&calls](const Visit& visit) { return ++calls, visit.time; }).attach<Hinted<Visit>>();
   std::vector<Visit> batch(5, {std::chrono::sys_seconds(2s)});
   batch.back().time = std::chrono::sys_seconds::max();
