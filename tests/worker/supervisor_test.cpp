@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/support/logged_problems.hpp"
 #include "tests/worker/fake_scheduler.hpp"
 #include "worker/process.hpp"
 #include "worker/supervisor/child_start.hpp"
@@ -28,17 +29,6 @@ bool alive(pid_t pid) {
   std::string text;
   if (!std::getline(stat, text)) return false;
   return text[text.rfind(')') + 2] != 'Z';
-}
-
-// Polls a condition until it is true or the time is over.
-template <typename Condition>
-bool eventually(Condition condition) {
-  const Clock::time_point deadline = Clock::now() + kPatience;
-  while (!condition()) {
-    if (Clock::now() > deadline) return false;
-    usleep(2000);
-  }
-  return true;
 }
 
 class WorkerSupervisor : public ::testing::Test {
@@ -142,6 +132,17 @@ TEST_F(WorkerSupervisor, ReportsThatItKilledAWorkerWithoutAGracePeriod) {
   EXPECT_EQ(exit->signal(), SIGKILL);
   EXPECT_TRUE(exit->asked_to_leave());
   EXPECT_EQ(exit->running_size(), 0);
+}
+
+TEST_F(WorkerSupervisor, StaysQuietIfItCannotReportAChildThatItWasAskedToEnd) {
+  const LoggedProblems problems;
+  SupervisorOptions deaf = options({"deaf"});
+  deaf.report_timeout = milliseconds(0);
+  start(std::move(deaf));
+  ASSERT_TRUE(scheduler_.accept());
+  supervisor_->request_stop(true);
+  end();
+  EXPECT_EQ(problems.text, "");
 }
 
 TEST_F(WorkerSupervisor, EndsAProgramThatDoesNotCallInitInTime) {

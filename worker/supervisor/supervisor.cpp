@@ -125,7 +125,8 @@ struct Supervisor::Life {
   std::chrono::milliseconds lived{0};
 };
 
-// Reports to the scheduler how a child ended. If that fails, it only logs a warning.
+// Reports to the scheduler how a child ended. If that fails, it only logs a warning. It stays quiet about a child that
+// was asked to leave, because a correct program has such children too, and its scheduler may be busy.
 class Supervisor::Reporter {
  public:
   Reporter(std::string scheduler, proto_access::Credentials credentials)
@@ -140,7 +141,7 @@ class Supervisor::Reporter {
     credentials_.show(context);
     v1::WorkerExitAck ack;
     const grpc::Status status = stub->ReportExit(&context, exit, &ack);
-    if (!status.ok()) {
+    if (!status.ok() && !exit.asked_to_leave()) {
       log().warn("could not report to the scheduler how {} ended: {}", exit.worker(), credentials_.explain(status));
     }
   }
