@@ -21,6 +21,9 @@ constexpr std::size_t kTasksPerRound = 256;
 // After a task that is shorter than this, a thread reads its next task itself, because waking it would take as long.
 constexpr std::chrono::microseconds kBriefTask{50};
 
+// An idle thread may keep an input of this size, because freeing it early would delay its next task.
+constexpr std::size_t kSmallInput = 64 << 10;
+
 }  // namespace
 
 void Inbound::clear() {
@@ -178,6 +181,13 @@ const Job* Driver::next(std::uint32_t thread, Result&& result, Duration run, std
     return &slot.job;
   }
   round.settle();
+  // The thread may now sleep for long, and must not keep large objects alive meanwhile.
+  if (value || input.size() > kSmallInput) {
+    round.without_lock([&] {
+      value.reset();
+      input.Clear();
+    });
+  }
   return await(thread, round.lock(), run < kBriefTask);
 }
 
@@ -224,6 +234,11 @@ void Driver::leave(bool is_stuck) {
 bool Driver::has_left() const {
   const detail::MutexLock lock(mutex_);
   return left_;
+}
+
+bool Driver::is_idle() const {
+  const detail::MutexLock lock(mutex_);
+  return std::ranges::none_of(slots_, &Slot::assigned);
 }
 
 void Driver::stop() {

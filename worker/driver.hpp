@@ -214,6 +214,8 @@ class Driver {
   TimePoint check_time(TimePoint now);
   // Returns whether it was asked to leave, and has ended all tasks.
   bool has_left() const;
+  // Returns whether no thread has a task.
+  bool is_idle() const;
   // Returns whether one thread, or every thread, still runs a task that was reported as failed.
   bool has_lost_a_thread() const;
   bool has_lost_all_threads() const;

@@ -49,6 +49,14 @@ class PENSTOCK_SCOPED_LOCK Driver::Round {
   // Destroys the plan after the mutex is released. It may own a large value.
   void drop(std::shared_ptr<const RunnablePlan> plan) { dropped_.push_back(std::move(plan)); }
 
+  // Calls the function with the mutex unlocked.
+  template <class Function>
+  void without_lock(Function function) PENSTOCK_NOT_ANALYSED {
+    lock_.unlock();
+    function();
+    lock_.lock();
+  }
+
   // Does not send yet, so that more outcomes can join.
   void hold() { holding_ = true; }
 

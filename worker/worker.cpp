@@ -201,7 +201,8 @@ bool Worker::stop(Interval grace) {
     state_->link.cancel();
     wait();
   }
-  return state_->executor->stop(deadline);
+  // The wait for clients to fetch stored results may have used up the grace, and idle threads need a moment to end.
+  return state_->executor->stop(state_->driver->is_idle() ? Clock::now() + grace : deadline);
 }
 
 WorkerEnd Worker::wait() {

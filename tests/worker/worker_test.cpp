@@ -152,6 +152,18 @@ TEST_F(EmbeddedWorker, FreesAStoredResultWhenTheSchedulerSaysSo) {
   EXPECT_TRUE(absl::IsNotFound(proto_values::ValueReader().read(value).status()));
 }
 
+TEST_F(EmbeddedWorker, AnIdleThreadDoesNotKeepAFreedResultInMemory) {
+  start(echo);
+  session_->run(1, 1, kLarge);
+  const v1::KeptValue value = kept();
+  v1::WorkerInbox inbox;
+  v1::ValueName& name = *inbox.add_free();
+  name.set_task(1);
+  name.set_attempt(1);
+  session_->send(inbox);
+  EXPECT_TRUE(worker::eventually([&] { return !proto_values::ValueReader().read(value).ok(); }));
+}
+
 TEST_F(EmbeddedWorker, SendsALargeResultWithItsOutcomeIfItMayStoreNothing) {
   start(echo, {.max_value_bytes = 0});
   session_->run(1, 1, kLarge);
@@ -165,6 +177,7 @@ TEST_F(EmbeddedWorker, ItsValuesCannotBeReadAfterItWasDestroyed) {
   start(echo);
   session_->run(1, 1, kLarge);
   const v1::KeptValue value = kept();
+  EXPECT_TRUE(worker_->stop()) << "no task is running, although nobody fetches the value within the grace";
   worker_.reset();
   EXPECT_FALSE(proto_values::ValueReader().read(value).ok());
 }
