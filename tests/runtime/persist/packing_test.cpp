@@ -109,6 +109,36 @@ TEST_F(Packing, ASnapshotOrASavepointSucceedsOnlyIfItsLastBytesFitOnTheDisk) {
   for (const char* const outcome : {"neither", "snapshot", "both"}) EXPECT_GT(outcomes[outcome], 0) << outcome;
 }
 
+// A savepoint gets its log with this snapshot, and the disk may be full at any step of that.
+TEST_F(Packing, TheFirstSnapshotInASavepointSucceedsWhenTheDiskHasRoomAgain) {
+  const detail::FileHeader header{{{3, "node", "kind", "", "", 0}}, {}};
+  detail::SnapshotContent snapshot{std::vector<detail::NodeChanges>(1)};
+  for (const rlim_t full : {0, 100, 1000, 5000, 20'000, 100'000}) {
+    const InFolder own;
+    snapshot.nodes[0].state.bytes = "small";
+    {
+      detail::StateFile file("state.db");
+      file.write(header, snapshot);
+      file.copy_to("copy.db");
+    }
+    snapshot.nodes[0].state.bytes = unpackable_text(200'000);
+    const std::string outcomes = in_child([&] {
+      detail::StateFile file("copy.db");
+      file.read();
+      std::signal(SIGXFSZ, SIG_IGN);
+      std::string words;
+      for (const rlim_t limit : {full, full, RLIM_INFINITY}) {
+        const rlimit size{limit, RLIM_INFINITY};
+        setrlimit(RLIMIT_FSIZE, &size);
+        words += refusal_of([&] { file.write(header, snapshot); }).starts_with("cannot write") ? "failed " : "written";
+      }
+      return words;
+    });
+    EXPECT_EQ(outcomes, "failed failed written") << full;
+    EXPECT_EQ(detail::StateFile("copy.db").read().number, 2U) << full;
+  }
+}
+
 TEST_F(Packing, ASnapshotThatExceedsTheCacheSucceedsWhenTheDiskHasRoomAgain) {
   const std::string bytes = unpackable_text(6'000'000);
   const std::string refusals = in_child([&] {
