@@ -301,9 +301,9 @@ class Runner {
       NodeSnapshotter* const snapshotter = other.node->snapshotter();
       if (snapshotter == nullptr || &snapshotter->coordinator() != &start.node->snapshotter()->coordinator())
         return false;
-      // A table that is refreshed never ends, and does not keep the other inputs from flushing.
+      // A table that a source or emit() refreshes never ends, and does not keep the other inputs from flushing.
       const bool is_live_table =
-          other.control != nullptr && !other.control->is_finite() && only_feeds_tables(*other.node);
+          (other.control == nullptr || !other.control->is_finite()) && only_feeds_tables(*other.node);
       return !other.node->life()->refuses() && (!is_live_table || other.node.get() == start.node.get());
     };
     return std::ranges::any_of(sources_, is_open) || std::ranges::any_of(streams_, is_open) || awaits_shards(start);

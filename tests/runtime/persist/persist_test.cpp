@@ -185,14 +185,15 @@ TEST_F(Persist, ASignalIsNoErrorIfOnlyOneInputOfAJoinHasEnded) {
 
 TEST_F(Persist, ASignalDoesNotCutTheLastFlushShort) {
   folder.write("table", "row\n");
-  for (const std::string name : {"alone", "with_table"}) {
+  for (const std::string name : {"alone", "with_table", "with_emitted_table"}) {
     VirtualLoop loop;
     const auto numbers = from_iterable(std::vector{1, 2, 3}, {.loop = loop}).named("numbers");
     Stream<int> input = numbers;
-    if (name == "with_table") {  // This source never ends.
-      const auto table = from_textfile("table", {.tail = true, .loop = loop}).named("table");
+    Stream<std::string> table(loop);  // It never ends.
+    if (name == "with_table") table = from_textfile("table", {.tail = true, .loop = loop});
+    if (name != "alone") {
       const auto same_key = [](const auto& /*element*/) { return 0; };
-      input = numbers.look_up(table).by(same_key, same_key).named("rows").pluck<0>();
+      input = numbers.look_up(table.named("table")).by(same_key, same_key).named("rows").pluck<0>();
     }
     const auto flushed = input.partition(10).named("batch").flatten().buffer(10).rate_limit(1s);
     flushed.sink_to_textfile(name).named("out");
@@ -204,6 +205,7 @@ TEST_F(Persist, ASignalDoesNotCutTheLastFlushShort) {
       EXPECT_TRUE(becomes_true([&] { return !dynamic_cast<detail::SourceControl&>(*clock.pin()).is_running(); }));
     });
     numbers.persist(name + ".db");
+    if (name == "with_emitted_table") table.emit("row");
     EXPECT_EQ(detail::run_sources({numbers, clock}), 0) << name;
     EXPECT_EQ(content_of(name), "1\n2\n3\n") << name;
   }
