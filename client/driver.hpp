@@ -191,6 +191,7 @@ class Driver final : public detail::TaskPort,
                                                       PlanNeeds needs);
   // Returns the plan of a call, with the present values of the global variables.
   detail::PlanPtr find_call_plan(CallPlans::Call call, absl::FunctionRef<detail::Stage()> make_stage);
+  void load_decoder() const;
   PlanNeeds needs_of(const std::vector<detail::Stage>& stages, const TaskOptions& options);
   void add_globals(SetUp& call);
   std::shared_ptr<const void> broadcast(const std::string& name, detail::Payload bytes, const detail::PlanPtr& store);

@@ -103,7 +103,14 @@ detail::PlanPtr Driver::call_plan(const detail::TaskEntry& entry, const std::str
   return call_plan({&entry, constants, options});
 }
 
+// If the first plan loaded Capstone, the new library would replace that plan and its measured run time.
+void Driver::load_decoder() const {
+  detail::check_cluster();
+  if (!options_.has_thread_workers) proto_globals::decoder_problem();
+}
+
 detail::PlanPtr Driver::call_plan(const CallPlans::Call& call) {
+  load_decoder();
   return find_call_plan(call, [&] {
     auto stage = detail::make_stage(*call.entry, std::string(call.constants));
     if (!stage.ok()) throw Error(std::string(stage.status().message()));
@@ -113,8 +120,6 @@ detail::PlanPtr Driver::call_plan(const CallPlans::Call& call) {
 
 detail::PlanPtr Driver::find_call_plan(CallPlans::Call call, absl::FunctionRef<detail::Stage()> make_stage) {
   detail::check_cluster();
-  // This loads Capstone. If the first plan did that, the new library would replace that plan and its measured run time.
-  if (call.entry != nullptr && !options_.has_thread_workers) proto_globals::decoder_problem();
   bool is_new = false;
   const auto make = [&](const TaskOptions& with) -> detail::PlanPtr {
     is_new = true;
@@ -139,6 +144,7 @@ detail::PlanPtr Driver::brief_call_plan(const detail::TaskEntry& entry, const st
 
 detail::PlanPtr Driver::saved_call_plan(const detail::TaskEntry& entry, const std::string& constants,
                                         const TaskOptions& options, const detail::SavedAs& saved, bool is_brief) {
+  load_decoder();
   std::string key;
   penstock::encode(std::tuple(reinterpret_cast<std::uintptr_t>(&entry), saved.name, saved.version, constants), key);
   const detail::PlanPtr plan = find_call_plan({nullptr, key, options, is_brief}, [&] {
