@@ -176,12 +176,14 @@ class Search {
     if (module_at(callee.address) != nullptr) return add(callee.address);
     static const std::optional<detail::ModuleView> mathematics =
         detail::view_module_of(address_of(dlsym(RTLD_DEFAULT, "expm1")));
-    if ((!reach_.is_pure && reach_.may_use_paths) || callee.name.empty() || known.is_pure()) return;
+    if ((!reach_.is_pure && reach_.may_use_paths) || callee.name.empty() || known.manages_memory()) return;
     const std::optional<detail::ModuleView> library = detail::view_module_of(callee.address);
     if (library && mathematics && library->base == mathematics->base) return;
-    reach_.is_pure = false;
-    // The search does not enter an installed package, so any of its functions may open a file.
-    reach_.may_use_paths |= !is_foreign(callee.name) && !(library && is_language_runtime(library->path));
+    reach_.is_pure &= known.is_pure();
+    // The search does not enter an installed package, so any of its functions may open a file. Only the name of a C++
+    // function tells whose it is. For example, the procedures of Fortran's modules begin with two underscores.
+    const bool is_of_known_library = callee.name.starts_with("_Z") && is_foreign(callee.name);
+    reach_.may_use_paths |= !is_of_known_library && !(library && is_language_runtime(library->path));
   }
 
   // Only templates of other libraries can contain code of the user.

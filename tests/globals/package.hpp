@@ -3,3 +3,5 @@
 
 // Returns whether the path exists.
 bool package_finds(const char* path);
+// The same, with the symbol that gfortran gives to a procedure of a module.
+bool fortran_finds(const char* path) asm("__files_MOD_finds");
