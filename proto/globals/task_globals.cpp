@@ -16,6 +16,7 @@
 #include "proto/globals/capture.hpp"
 #include "proto/globals/generators.hpp"
 #include "proto/globals/installer.hpp"
+#include "proto/globals/own_variables.hpp"
 #include "proto/globals/scratch.hpp"
 #include "proto/globals/surroundings.hpp"
 #include "proto/globals/traps.hpp"
@@ -32,6 +33,7 @@ struct Process {
   detail::Mutex mutex;
   std::condition_variable changed;
   Installer installer PENSTOCK_GUARDED_BY(mutex);
+  OwnVariables own_variables PENSTOCK_GUARDED_BY(mutex);         // instead of `installer`, if it serves many clients
   std::string surroundings PENSTOCK_GUARDED_BY(mutex);           // the serialised ones that it has adopted
   std::vector<PlanGlobals*> running PENSTOCK_GUARDED_BY(mutex);  // once for each task
   std::size_t waiting PENSTOCK_GUARDED_BY(mutex) = 0;            // tasks that wait for other tasks
@@ -306,28 +308,20 @@ class PlanGlobals final : public TaskGlobals {
                         line_of_set_up(missed->name())));
   }
 
-  // A value with addresses, such as a map, cannot be compared. This process must then have changed it too, as set_up() would.
-  static bool has_own_copy(const SentVariable& sent) {
-    const Variable& variable = *sent.variable;
-    if (!sent.message->addresses().empty()) {
-      const Baseline* const baseline = variable.baseline;
-      return variable.is_constructed() && baseline != nullptr && !baseline->is_current(variable);
-    }
-    if (sent.message->is_assigned()) return true;
-    const std::shared_ptr<const v1::GlobalBlock> value = value_of(*sent.message);
-    return value && variable.is_constructed() && has_value(variable.address, *value);
-  }
-
   // A worker within another program keeps its variables.
   std::string compare() {
     const detail::MutexLock lock(process().mutex);
     if (!is_found_) find_variables();
     for (const SentVariable& each : has_begun_ ? std::vector<SentVariable>() : sent_) {
-      if (each.message->is_initial() || has_own_copy(each)) continue;
+      if (is_set_up_ && !suits_set_up(*each.message)) {
+        process().own_variables.leave_to_set_up(*each.variable);
+        continue;
+      }
+      if (process().own_variables.admit(each, message_.process())) continue;
       return absl::StrCat(
           "the program has changed the global variable '", each.message->name(),
           "', but this worker is a part of another process, which keeps its own value. Pass the value as an "
-          "argument, set it in that process after penstock::init(), or start the workers with penstock-worker");
+          "argument, send it with client.run_on_all(), or start the workers with penstock-worker");
     }
     has_begun_ = true;
     return refusal_;

@@ -208,6 +208,8 @@ void surroundings_of_elements(const Client& client) {
   change_between_elements(
       client, [](long round) { return package_finds(std::to_string(round).c_str()); }, enter_folder);
   change_between_elements(
+      client, [](long round) { return fortran_finds(std::to_string(round).c_str()); }, enter_folder);
+  change_between_elements(
       client, [](long round) { return (MB_CUR_MAX > 1) == (round % 2 == 0); },
       [](long round) { std::setlocale(LC_ALL, round % 2 == 0 ? "C.UTF-8" : "C"); });
 }
@@ -240,18 +242,40 @@ void serve(const std::string& address, const std::string& token, const std::stri
   std::cin.get();
 }
 
+// Starts a process with an embedded worker. It ends when the result is destroyed.
+auto embed(const Client& client, const std::string& name) {
+  const std::string command = "'" + std::filesystem::read_symlink("/proc/self/exe").string() + "' serve " +
+                              client.address() + " '" + client.token() + "' " + name;
+  std::unique_ptr<FILE, int (*)(FILE*)> process(popen(command.c_str(), "w"), pclose);
+  while (std::ranges::count(client.list_workers(), name, &penstock::WorkerInfo::name) == 0) usleep(1000);
+  return process;
+}
+
+void print_price_of(const Client& client, const std::string& worker) {
+  try {
+    std::cout << client.with({.worker = worker}).submit([] { return prices[1]; }).get() << '\n';
+  } catch (const penstock::TaskError& error) {
+    std::cout << error.what() << '\n';
+  }
+}
+
 void embedded_workers(const Client& client) {
   prices[1] = 42;
   for (const std::string name : {"prepared", "unprepared", "without_init"}) {
-    const std::string command = "'" + std::filesystem::read_symlink("/proc/self/exe").string() + "' serve " +
-                                client.address() + " '" + client.token() + "' " + name;
-    const std::unique_ptr<FILE, int (*)(FILE*)> process(popen(command.c_str(), "w"), pclose);
-    while (std::ranges::count(client.list_workers(), name, &penstock::WorkerInfo::name) == 0) usleep(1000);
-    try {
-      std::cout << client.with({.worker = name}).submit([] { return prices[1]; }).get() << '\n';
-    } catch (const penstock::TaskError& error) {
-      std::cout << error.what() << '\n';
-    }
+    const auto process = embed(client, name);
+    print_price_of(client, name);
+  }
+}
+
+void changes_with_an_embedded_worker(const Client& client) {
+  const auto process = embed(client, "unprepared");
+  print_price_of(client, "unprepared");  // This inserts an entry into the worker's map.
+  for (const int price : {42, 43}) {
+    prices[1] = price;
+    print_price_of(client, "unprepared");
+    for (const auto& [worker, done] : client.run_on_all([](const decltype(prices)& sent) { prices = sent; }, prices))
+      done.get();
+    print_price_of(client, "unprepared");
   }
 }
 
@@ -286,6 +310,7 @@ void run(const std::string& name) {
   if (name == "surroundings") surroundings(client);
   if (name == "surroundings_of_elements") surroundings_of_elements(client);
   if (name == "embedded_workers") embedded_workers(client);
+  if (name == "changes_with_an_embedded_worker") changes_with_an_embedded_worker(client);
   if (name == "missing_folder") missing_folder(client);
   if (name == "reduction") {
     for (factor = 1; factor <= 3; ++factor)
