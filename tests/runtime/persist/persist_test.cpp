@@ -206,7 +206,7 @@ TEST_F(Persist, ASignalDoesNotCutTheLastFlushShort) {
     });
     numbers.persist(name + ".db");
     if (name == "with_emitted_table") table.emit("row");
-    EXPECT_EQ(detail::run_sources({numbers, clock}), 0) << name;
+    EXPECT_EQ(detail::run_sources({flushed, clock}), 0) << name;
     EXPECT_EQ(content_of(name), "1\n2\n3\n") << name;
   }
 }
