@@ -77,6 +77,8 @@ std::string Installer::install(const SentVariable& sent, bool frees) {
     return "";
   }
   if (!message.refusal().empty()) return message.refusal();
+  // A map that the program has cleared looks like an unchanged one, but this process still has the entries.
+  if (message.outdates_set_up() && message.is_initial() && is_of_set_up(variable)) return cannot_be_sent(message);
   const std::shared_ptr<const v1::GlobalBlock> value = value_of(message);
   if (!set_traps(message)) return cannot_be_sent(message);
   State& state = states_[&variable];

@@ -33,7 +33,7 @@ struct Process {
   detail::Mutex mutex;
   std::condition_variable changed;
   Installer installer PENSTOCK_GUARDED_BY(mutex);
-  OwnVariables own_variables PENSTOCK_GUARDED_BY(mutex);         // instead of `installer`, if it serves many clients
+  OwnVariables own_variables PENSTOCK_GUARDED_BY(mutex);         // if it serves many clients
   std::string surroundings PENSTOCK_GUARDED_BY(mutex);           // the serialised ones that it has adopted
   std::vector<PlanGlobals*> running PENSTOCK_GUARDED_BY(mutex);  // once for each task
   std::size_t waiting PENSTOCK_GUARDED_BY(mutex) = 0;            // tasks that wait for other tasks
@@ -95,6 +95,11 @@ class PlanGlobals final : public TaskGlobals {
 
   std::string after(bool has_succeeded) override {
     const bool has_used_bad_address = errno == EFAULT;
+    if (is_set_up_ && has_succeeded && !process().serves_one_client) {
+      const detail::MutexLock lock(process().mutex);
+      note_set_up();
+      return refusal_;
+    }
     if (running_here.plan != this || (!has_used_bad_address && !has_checks_.load(std::memory_order_relaxed))) return {};
     const detail::MutexLock lock(process().mutex);
     if (failure_) std::rethrow_exception(std::exchange(failure_, nullptr));
@@ -294,7 +299,9 @@ class PlanGlobals final : public TaskGlobals {
       if (!is_changed && is_lacking && variable.has_destructor() && !installer.is_of_set_up(*sent.variable))
         missed = &variable;
       const bool is_of_client = !variable.addresses().empty() || !variable.refusal().empty();
-      if (const std::string path = is_changed && is_of_client ? find_emptied_file() : ""; !path.empty()) {
+      // The program around an embedded worker has files of its own.
+      const bool may_open = is_changed && is_of_client && process().serves_one_client;
+      if (const std::string path = may_open ? find_emptied_file() : ""; !path.empty()) {
         refuse(absl::StrCat("it opens '", path,
                             "' for writing, so the workers would overwrite each other's lines. Return the values, and "
                             "write them in main()"));
@@ -313,11 +320,10 @@ class PlanGlobals final : public TaskGlobals {
     const detail::MutexLock lock(process().mutex);
     if (!is_found_) find_variables();
     for (const SentVariable& each : has_begun_ ? std::vector<SentVariable>() : sent_) {
-      if (is_set_up_ && !suits_set_up(*each.message)) {
-        process().own_variables.leave_to_set_up(*each.variable);
-        continue;
-      }
-      if (process().own_variables.admit(each, message_.process())) continue;
+      const bool is_admitted = process().own_variables.admit(each, process().installer);
+      const bool is_prepared = is_admitted && !each.message->is_initial() && !each.message->addresses().empty();
+      if (is_set_up_ && !is_prepared) earlier_.emplace_back(each, Baseline::of(*each.variable));
+      if (is_admitted || (is_set_up_ && !suits_set_up(*each.message))) continue;
       return absl::StrCat(
           "the program has changed the global variable '", each.message->name(),
           "', but this worker is a part of another process, which keeps its own value. Pass the value as an "

@@ -267,7 +267,7 @@ class VariableWatch final : public Watch, public std::enable_shared_from_this<Va
     }
     std::ranges::sort(watched_, {}, [](const Watched& each) { return each.variable->address; });
     takes_functions_ = reach_.takes_functions;
-    is_constant_ = watched_.empty() && reach_.is_pure && !reach_.takes_functions;
+    is_constant_ = watched_.empty() && reach_.is_pure && !reach_.may_use_paths && !reach_.takes_functions;
   }
 
   bool add_root(Word root) PENSTOCK_REQUIRES(mutex_) {

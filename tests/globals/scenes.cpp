@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <clocale>
 #include <cstdlib>
 #include <filesystem>
@@ -145,7 +146,9 @@ void changed_after_set_up(const Client& client) {
     std::cout << error.what() << ' ';
   }
   send();
-  std::cout << client.submit(price, 1).get();
+  std::cout << client.submit(price, 1).get() << ' ';
+  prices.clear();
+  client.submit(price, 1).get();
 }
 
 void with_set_ups(const Client& client, const std::string& name) {
@@ -209,6 +212,12 @@ void surroundings_of_elements(const Client& client) {
       client, [](long round) { return package_finds(std::to_string(round).c_str()); }, enter_folder);
   change_between_elements(
       client, [](long round) { return fortran_finds(std::to_string(round).c_str()); }, enter_folder);
+  change_between_elements(
+      client,
+      [](long round) {
+        return member_finds(std::array{static_cast<char>('0' + round), '\0'}.data());
+      },
+      enter_folder);
   change_between_elements(
       client, [](long round) { return (MB_CUR_MAX > 1) == (round % 2 == 0); },
       [](long round) { std::setlocale(LC_ALL, round % 2 == 0 ? "C.UTF-8" : "C"); });
@@ -277,6 +286,25 @@ void changes_with_an_embedded_worker(const Client& client) {
       done.get();
     print_price_of(client, "unprepared");
   }
+  prices.clear();
+  print_price_of(client, "unprepared");
+}
+
+void number_for_an_embedded_worker(const Client& client) {
+  const auto process = embed(client, "unprepared");
+  for (const auto& [worker, done] : client.run_on_all([](long sent) { offset = sent; }, offset = 2)) done.get();
+  const auto read = [&] { return client.with({.worker = "unprepared"}).submit([] { return offset; }).get(); };
+  std::cout << read() << ' ';
+  offset = 3;
+  read();
+}
+
+void map_that_an_embedded_worker_lacks(const Client& client) {
+  const auto process = embed(client, "unprepared");
+  prices[1] = 42;
+  for (const auto& [worker, done] : client.run_on_all([] { offset = static_cast<long>(prices.count(1)); })) {
+    if (worker == "unprepared") done.get();
+  }
 }
 
 void run(const std::string& name) {
@@ -311,6 +339,8 @@ void run(const std::string& name) {
   if (name == "surroundings_of_elements") surroundings_of_elements(client);
   if (name == "embedded_workers") embedded_workers(client);
   if (name == "changes_with_an_embedded_worker") changes_with_an_embedded_worker(client);
+  if (name == "number_for_an_embedded_worker") number_for_an_embedded_worker(client);
+  if (name == "map_that_an_embedded_worker_lacks") map_that_an_embedded_worker_lacks(client);
   if (name == "missing_folder") missing_folder(client);
   if (name == "reduction") {
     for (factor = 1; factor <= 3; ++factor)
