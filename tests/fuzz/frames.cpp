@@ -19,6 +19,31 @@ bool has_group(const google::protobuf::MessageLite& item) {
   return false;
 }
 
+// Returns whether the item has a field whose number is far beyond those of the protocol.
+bool has_foreign_field(const google::protobuf::MessageLite& item) {
+  constexpr int kLargestNumber = 1000;
+  google::protobuf::UnknownFieldSet fields;
+  PENSTOCK_CHECK(fields.ParseFromString(item.SerializeAsString()));
+  for (int i = 0; i < fields.field_count(); ++i) {
+    if (fields.field(i).number() > kLargestNumber) return true;
+  }
+  return false;
+}
+
+// FrameReader fails a large item with a group, or with a tag of more than 32 bits. Protobuf cuts such a tag off.
+template <class Batch>
+bool has_rightly_failed(Batch& read, Batch& parsed) {
+  using Items = proto_frame::Items<Batch>;
+  PENSTOCK_CHECK(Items::of(read).size() == Items::of(parsed).size());
+  for (int i = 0; i < Items::of(read).size(); ++i) {
+    auto failed = Items::of(read)[i];
+    Items::fail(failed);
+    const bool has_failed = failed.SerializeAsString() == Items::of(read)[i].SerializeAsString();
+    if (has_failed && (has_group(Items::of(parsed)[i]) || has_foreign_field(Items::of(parsed)[i]))) return true;
+  }
+  return false;
+}
+
 template <class Batch>
 void check_frame(std::string_view bytes, std::size_t slice_bytes) {
   slice_bytes = std::max(slice_bytes, bytes.size() / 64);  // each slice costs an allocation
@@ -36,7 +61,7 @@ void check_frame(std::string_view bytes, std::size_t slice_bytes) {
 
   Batch expected;
   Batch actual;
-  if (!expected.ParseFromString(std::string(bytes))) return;
+  if (!expected.ParseFromString(std::string(bytes)) || has_rightly_failed(whole.batch, expected)) return;
   PENSTOCK_CHECK(actual.ParseFromString(again) && actual.SerializeAsString() == expected.SerializeAsString());
 }
 

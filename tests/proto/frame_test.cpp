@@ -238,6 +238,25 @@ TEST(Frame, ReadsAnUnusualItemTheSameWhereverItsPiecesEnd) {
   }
 }
 
+TEST(Frame, FailsOnlyTheLargeItemWithATagOfMoreThan32Bits) {
+  v1::Submit submit;
+  submit.set_id(2);
+  submit.set_plan(1);
+  const std::string small = submit.SerializeAsString();
+  submit.set_input(std::string(2000, 'x'));
+  const std::string large = submit.SerializeAsString() + "\xb0\xb0\xb0\xb0\x78\x01";
+  const char tag = v1::ClientBatch::kSubmitsFieldNumber << 3 | 2;
+  const std::string bytes =
+      std::string{tag, static_cast<char>(large.size() | 0x80), static_cast<char>(large.size() >> 7)} + large + tag +
+      static_cast<char>(small.size()) + small;
+  Frame<v1::ClientBatch> read;
+  ASSERT_TRUE(decode(pieces_of(bytes, 100), read));
+  ASSERT_EQ(read.batch.submits_size(), 2);
+  EXPECT_EQ(read.batch.submits(0).id(), 2U);
+  EXPECT_EQ(read.batch.submits(0).plan(), 0U);
+  EXPECT_EQ(read.batch.submits(1).plan(), 1U);
+}
+
 TEST(Frame, OfRandomBytesIsReadOrRefusedButHarmless) {
   std::minstd_rand random(1);
   const std::string valid = whole(batch_of({10, 2000, 5, 1500})).SerializeAsString();
