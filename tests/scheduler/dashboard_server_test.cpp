@@ -368,7 +368,8 @@ TEST_F(DashboardServer, LimitsABodyAndAFieldInEveryForm) {
     EXPECT_THAT(exchange(bytes), ::testing::ContainsRegex("^HTTP/1.1 4(13|31) ")) << bytes.substr(0, 90);
   }
   // Newer versions of Beast have a limit of their own for the extension of a chunk, and call a longer one malformed.
-  EXPECT_THAT(exchange(chunked + "1;" + std::string(1 << 20, 'a')), ::testing::ContainsRegex("^HTTP/1.1 4(00|13|31) "));
+  EXPECT_THAT(exchange(chunked + "1;" + std::string(1 << 20, 'a')),
+              ::testing::ContainsRegex("^HTTP/1.1 (413 |431 |400 .*bad chunk extension)"));
   expect_alive();
 }
 
