@@ -10,24 +10,23 @@ namespace {
 enum Step : std::uint32_t { kClientBatch = 1, kClientInbox, kWorkerBatch, kWorkerInbox, kTaskBatch, kSliceBytes };
 
 // Protobuf skips groups. FrameReader leaves a small item to protobuf, and refuses groups elsewhere.
-bool has_group(const google::protobuf::MessageLite& item) {
-  google::protobuf::UnknownFieldSet unknown;
-  PENSTOCK_CHECK(unknown.ParseFromString(item.SerializeAsString()));
-  for (int i = 0; i < unknown.field_count(); ++i) {
-    if (unknown.field(i).type() == google::protobuf::UnknownField::TYPE_GROUP) return true;
+bool has_field(const google::protobuf::MessageLite& item, bool (*matches)(const google::protobuf::UnknownField&)) {
+  google::protobuf::UnknownFieldSet fields;
+  PENSTOCK_CHECK(fields.ParseFromString(item.SerializeAsString()));
+  for (int i = 0; i < fields.field_count(); ++i) {
+    if (matches(fields.field(i))) return true;
   }
   return false;
+}
+
+bool has_group(const google::protobuf::MessageLite& item) {
+  return has_field(item, [](const auto& field) { return field.type() == google::protobuf::UnknownField::TYPE_GROUP; });
 }
 
 // Returns whether the item has a field whose number is far beyond those of the protocol.
 bool has_foreign_field(const google::protobuf::MessageLite& item) {
   constexpr int kLargestNumber = 1000;
-  google::protobuf::UnknownFieldSet fields;
-  PENSTOCK_CHECK(fields.ParseFromString(item.SerializeAsString()));
-  for (int i = 0; i < fields.field_count(); ++i) {
-    if (fields.field(i).number() > kLargestNumber) return true;
-  }
-  return false;
+  return has_field(item, [](const auto& field) { return field.number() > kLargestNumber; });
 }
 
 // FrameReader fails a large item with a group, or with a tag of more than 32 bits. Protobuf cuts such a tag off.

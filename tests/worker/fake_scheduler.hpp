@@ -22,22 +22,12 @@
 #include "proto/features.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/in_process_channel.hpp"
+#include "tests/client/becomes_true.hpp"
 #include "tests/support/deadline.hpp"
 
 namespace penstock::worker {
 
 inline constexpr std::chrono::seconds kPatience = kDeadline;
-
-// Polls a condition until it is true or the time is over.
-template <typename Condition>
-bool eventually(Condition condition) {
-  const auto deadline = std::chrono::steady_clock::now() + kPatience;
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > deadline) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(2));
-  }
-  return true;
-}
 
 // A queue between gRPC's threads and the thread of the test.
 template <typename T>

@@ -274,7 +274,7 @@ TEST_F(WorkerSupervisor, ContinuesWithoutAScheduler) {
   lonely.settings.scheduler = "127.0.0.1:1";
   lonely.report_timeout = milliseconds(50);
   start(std::move(lonely));
-  EXPECT_TRUE(eventually([&] { return supervisor_->starts() > 2; }));
+  EXPECT_TRUE(becomes_true([&] { return supervisor_->starts() > 2; }));
 }
 
 TEST_F(WorkerSupervisor, EndsWhenItsWorkerHasNoSchedulerForTooLong) {
@@ -319,7 +319,7 @@ class WorkerProgram : public ::testing::Test {
   }
   static std::optional<Death> death(ChildProcess& program) {
     std::optional<Death> how;
-    eventually([&] { return (how = program.try_wait()).has_value(); });
+    becomes_true([&] { return (how = program.try_wait()).has_value(); });
     return how;
   }
 

@@ -161,7 +161,7 @@ TEST_F(EmbeddedWorker, AnIdleThreadDoesNotKeepAFreedResultInMemory) {
   name.set_task(1);
   name.set_attempt(1);
   session_->send(inbox);
-  EXPECT_TRUE(worker::eventually([&] { return !proto_values::ValueReader().read(value).ok(); }));
+  EXPECT_TRUE(becomes_true([&] { return !proto_values::ValueReader().read(value).ok(); }));
 }
 
 TEST_F(EmbeddedWorker, SendsALargeResultWithItsOutcomeIfItMayStoreNothing) {
