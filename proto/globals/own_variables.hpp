@@ -28,16 +28,16 @@ class OwnVariables {
     return message.is_assigned() || is_equal(sent);
   }
 
- private:
-  static bool is_changed(const Variable& variable) {
-    const Baseline* const baseline = variable.baseline;
-    return variable.is_constructed() && baseline != nullptr && !baseline->is_current(variable);
-  }
-
   static bool is_equal(const SentVariable& sent) {
     const std::shared_ptr<const v1::GlobalBlock> value = value_of(*sent.message);
     if (!value) return sent.message->is_initial();
     return sent.variable->is_constructed() && has_value(sent.variable->address, *value);
+  }
+
+ private:
+  static bool is_changed(const Variable& variable) {
+    const Baseline* const baseline = variable.baseline;
+    return variable.is_constructed() && baseline != nullptr && !baseline->is_current(variable);
   }
 
   // A task could write these variables before anybody had prepared them, so a change does not show that they are prepared.

@@ -97,6 +97,9 @@ class PlanGlobals final : public TaskGlobals {
     const bool has_used_bad_address = errno == EFAULT;
     if (is_set_up_ && has_succeeded && !process().serves_one_client) {
       const detail::MutexLock lock(process().mutex);
+      // The function has seen other values than the client's, unless it has only replaced them with these.
+      if (const auto other = std::ranges::find_if_not(to_be_sent_, OwnVariables::is_equal); other != to_be_sent_.end())
+        return kept_by_other_process(*other->message);
       note_set_up();
       return refusal_;
     }
@@ -291,6 +294,7 @@ class PlanGlobals final : public TaskGlobals {
     process().has_seeded_set_up |= message_.has_entropy();
     bool has_effect = !message_.is_pure();
     const v1::GlobalVariable* missed = nullptr;
+    std::vector<SentVariable> prepared;
     for (const auto& [sent, state] : std::exchange(earlier_, {})) {
       const v1::GlobalVariable& variable = *sent.message;
       const bool is_changed = variable.is_assigned() || !state.is_current(*sent.variable);
@@ -306,31 +310,45 @@ class PlanGlobals final : public TaskGlobals {
                             "' for writing, so the workers would overwrite each other's lines. Return the values, and "
                             "write them in main()"));
       }
-      if (is_changed || (is_of_client && !variable.is_read_only()))
-        installer.leave_to_set_up(sent, message_.has_entropy());
+      if (is_changed || (is_of_client && !variable.is_read_only())) prepared.push_back(sent);
     }
-    if (missed == nullptr || !has_effect) return;
-    refuse(absl::StrCat("it uses the global variable '", missed->name(),
-                        "', which the program has changed after init(). Send that in an earlier call:\n    ",
-                        line_of_set_up(missed->name())));
+    if (missed != nullptr && has_effect) {
+      refuse(absl::StrCat("it uses the global variable '", missed->name(),
+                          "', which the program has changed after init(). Send that in an earlier call:\n    ",
+                          line_of_set_up(missed->name())));
+    }
+    if (is_refused_) return;
+    for (const SentVariable& sent : prepared) installer.leave_to_set_up(sent, message_.has_entropy());
   }
 
   // A worker within another program keeps its variables.
   std::string compare() {
     const detail::MutexLock lock(process().mutex);
     if (!is_found_) find_variables();
-    for (const SentVariable& each : has_begun_ ? std::vector<SentVariable>() : sent_) {
+    if (has_begun_) return refusal_;
+    earlier_.clear();
+    to_be_sent_.clear();
+    for (const SentVariable& each : sent_) {
+      const v1::GlobalVariable& message = *each.message;
       const bool is_admitted = process().own_variables.admit(each, process().installer);
-      const bool is_prepared = is_admitted && !each.message->is_initial() && !each.message->addresses().empty();
+      const bool is_prepared = is_admitted && !message.is_initial() && !message.addresses().empty();
       if (is_set_up_ && !is_prepared) earlier_.emplace_back(each, Baseline::of(*each.variable));
-      if (is_admitted || (is_set_up_ && !suits_set_up(*each.message))) continue;
-      return absl::StrCat(
-          "the program has changed the global variable '", each.message->name(),
-          "', but this worker is a part of another process, which keeps its own value. Pass the value as an "
-          "argument, send it with client.run_on_all(), or start the workers with penstock-worker");
+      if (!is_set_up_ || message.is_read_only()) {
+        if (!is_admitted) return kept_by_other_process(message);
+      } else if (suits_set_up(message) && !message.is_initial() && !message_.has_entropy() &&
+                 !OwnVariables::is_equal(each)) {
+        to_be_sent_.push_back(each);
+      }
     }
-    has_begun_ = true;
+    has_begun_ = !is_set_up_;
     return refusal_;
+  }
+
+  static std::string kept_by_other_process(const v1::GlobalVariable& variable) {
+    return absl::StrCat(
+        "the program has changed the global variable '", variable.name(),
+        "', but this worker is a part of another process, which keeps its own value. Pass the value as an "
+        "argument, send it with client.run_on_all(), or start the workers with penstock-worker");
   }
 
   const v1::Globals message_;
@@ -351,6 +369,7 @@ class PlanGlobals final : public TaskGlobals {
   std::vector<Generator> generators_;
   std::set<std::string> seeded_;
   std::vector<std::pair<SentVariable, Baseline>> earlier_;
+  std::vector<SentVariable> to_be_sent_;  // A set-up of an embedded worker must give these the client's values.
 };
 
 }  // namespace

@@ -169,17 +169,22 @@ class VariableWatch final : public Watch, public std::enable_shared_from_this<Va
   bool is_constant() const override { return is_constant_.load(std::memory_order_relaxed); }
   bool takes_functions() const override { return takes_functions_.load(std::memory_order_relaxed); }
 
-  // Call it for the watch of a set-up, before look(). A pure function with arguments probably assigns them to the variables
-  // that cannot be sent. These are then watched for later changes.
-  void note_set_up(Watches::Shared& shared, bool has_arguments) {
+  // Call it for the watch of a set-up, before look(). A function probably assigns its arguments to the variables that cannot
+  // be sent if it is pure, or if it takes a map or a set. These variables are then watched for later changes.
+  void note_set_up(Watches::Shared& shared, std::string_view signature) {
     const detail::MutexLock lock(mutex_);
     update(Depth::kTask);
+    const std::string_view arguments = signature.substr(0, signature.rfind("->"));
+    const bool takes_map_or_set = arguments.find('<') != std::string_view::npos;
+    const bool assigns_arguments = !arguments.ends_with("()") && (reach_.is_pure || takes_map_or_set);
     const detail::MutexLock shared_lock(shared.mutex);
     for (const Watched& each : watched_) {
       const v1::GlobalVariable& message = each.image->captured.message;
-      if (message.addresses().empty()) continue;
-      if (shared.copied.erase(each.variable) > 0) shared.forget_image(*each.variable);
-      if (has_arguments && reach_.is_pure && message.has_destructor()) shared.note_copy(*each.variable);
+      // A map that the program has cleared has no addresses.
+      const bool was_copied = shared.copied.erase(each.variable) > 0;
+      if (was_copied) shared.forget_image(*each.variable);
+      if (assigns_arguments && message.has_destructor() && (was_copied || !message.addresses().empty()))
+        shared.note_copy(*each.variable);
     }
   }
 
@@ -430,7 +435,7 @@ SnapshotPtr Watches::add_set_up(const detail::Stage& stage) {
     }
   }
   const auto watch = std::make_shared<VariableWatch>(shared_, std::move(roots), Role::kSetUp);
-  watch->note_set_up(*shared_, stage.signature.find("()->") == std::string::npos);
+  watch->note_set_up(*shared_, stage.signature);
   return watch->look(Watch::Depth::kTask);
 }
 

@@ -151,6 +151,27 @@ void changed_after_set_up(const Client& client) {
   client.submit(price, 1).get();
 }
 
+// It also sends the map again after it has cleared it.
+void set_up_with_an_effect(const Client& client) {
+  const auto send = [&] { client.set_up([](const auto& given) { prices = given, std::fflush(stdout); }, prices); };
+  const auto print_price = [&] {
+    try {
+      std::cout << client.submit([] { return prices.contains(1) ? prices.at(1) : 0; }).get() << '\n';
+    } catch (const penstock::TaskRefused& error) {
+      std::cout << error.what() << '\n';
+    }
+  };
+  prices[1] = 42;
+  send();
+  prices[1] = 43;
+  print_price();
+  prices.clear();
+  send();
+  print_price();
+  prices[1] = 44;
+  print_price();
+}
+
 void with_set_ups(const Client& client, const std::string& name) {
   if (name == "set_up_of_one_member") {
     configuration.size = 100;
@@ -299,11 +320,36 @@ void number_for_an_embedded_worker(const Client& client) {
   read();
 }
 
+// Prints "done" or the error for the call on the worker "unprepared".
+template <class Function, class... Arguments>
+void print_call_on_all(const Client& client, Function function, const Arguments&... arguments) {
+  for (const auto& [worker, done] : client.run_on_all(function, arguments...)) {
+    std::string outcome = "done";
+    try {
+      done.get();
+    } catch (const penstock::TaskError& error) {
+      outcome = error.what();
+    }
+    if (worker == "unprepared") std::cout << outcome << '\n';
+  }
+}
+
 void map_that_an_embedded_worker_lacks(const Client& client) {
   const auto process = embed(client, "unprepared");
   prices[1] = 42;
-  for (const auto& [worker, done] : client.run_on_all([] { offset = static_cast<long>(prices.count(1)); })) {
-    if (worker == "unprepared") done.get();
+  print_call_on_all(client, [] { offset = static_cast<long>(prices.count(1)); });
+  print_price_of(client, "unprepared");
+}
+
+void struct_for_an_embedded_worker(const Client& client) {
+  const auto process = embed(client, "unprepared");
+  configuration.size = 100;
+  print_call_on_all(client, [] { configuration.is_ready = true; });
+  for (const long size : {1, 2}) {
+    configuration.size = size;
+    print_call_on_all(
+        client, [](long sent) { configuration.size = sent, configuration.is_ready = false; }, size);
+    std::cout << client.with({.worker = "unprepared"}).submit([] { return configuration.size; }).get() << '\n';
   }
 }
 
@@ -321,6 +367,7 @@ void run(const std::string& name) {
   if (name == "set_up_and_main") set_up_and_main(client);
   if (name == "advice") advice(client);
   if (name == "changed_after_set_up") changed_after_set_up(client);
+  if (name == "set_up_with_an_effect") set_up_with_an_effect(client);
   with_set_ups(client, name);
   if (name == "held_mutex") {
     const std::lock_guard held(mutex);
@@ -341,6 +388,7 @@ void run(const std::string& name) {
   if (name == "changes_with_an_embedded_worker") changes_with_an_embedded_worker(client);
   if (name == "number_for_an_embedded_worker") number_for_an_embedded_worker(client);
   if (name == "map_that_an_embedded_worker_lacks") map_that_an_embedded_worker_lacks(client);
+  if (name == "struct_for_an_embedded_worker") struct_for_an_embedded_worker(client);
   if (name == "missing_folder") missing_folder(client);
   if (name == "reduction") {
     for (factor = 1; factor <= 3; ++factor)
