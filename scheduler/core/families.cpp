@@ -115,6 +115,12 @@ void Core::State::dispatch_in(Family& family) {
       chosen = member;
     }
     if (first == nullptr) return;
+    // One result can make many tasks ready. They must not all queue in this family while other workers have less to do.
+    if (chosen->credit == Credit::kSpare) {
+      Worker& other = *first->requirement->choose_worker([&](const Worker& any) { return may_take(*first, any); });
+      if (other.credit == Credit::kIdle || other.outstanding * chosen->threads < chosen->outstanding * other.threads)
+        chosen = &other;
+    }
     Task& task = first->next(now);
     assign(task, nearest(task, *chosen));
   }

@@ -64,6 +64,34 @@ TEST_F(OwnProcessesTest, GrowOnlyWhileTasksWaitUntilTheyUseAllThreads) {
   EXPECT_THAT(taken(), Contains("processes w1 w1+aaaaaaaa-1:2 w1+aaaaaaaa-2:2? w1+aaaaaaaa-3:1?"));
 }
 
+TEST_F(OwnProcessesTest, OfAllWorkersShareTheTasksThatOneResultMakesReady) {
+  have_client(1);
+  have_tenant(1, 1, 'a');
+  for (const std::uint64_t parent : {1U, 2U}) {
+    have_worker(parent, {.starts_processes = true});
+    taken();
+  }
+  submit(1, 1);
+  taken();
+  have_process(3, 'a', 1);
+  taken();
+  finish(3, task_id(0), 1, absl::Cord("measured"), 6ms);
+  taken();
+  handle(TaskSubmitted{.client = ClientId{1}, .id = 2, .plan = 1, .input = {}, .keys = {2}});
+  taken();
+  have_worker(4, {.name = "w2+aaaaaaaa-1", .parent = "w2", .tenant = key_of('a')});
+  for (std::uint64_t id = 3; id <= 6; ++id) {
+    TaskSubmitted dependent{ClientId{1}, id, 1, absl::Cord("()")};
+    dependent.gaps.push_back({1, 2});
+    handle(std::move(dependent));
+  }
+  taken();
+  finish(3, task_id(0, 2), 1, absl::Cord("input"), 6ms);
+  const std::vector<std::string> actions = taken();
+  EXPECT_THAT(actions, Contains(HasSubstr("run w3")).Times(2));
+  EXPECT_THAT(actions, Contains(HasSubstr("run w4")).Times(2));
+}
+
 // Tasks always wait for the first process.
 class FirstProcessTest : public OwnProcessesTest {
  protected:
