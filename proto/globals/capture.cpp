@@ -330,9 +330,15 @@ std::string cannot_be_sent(const v1::GlobalVariable& variable) {
   const std::string& name = variable.name();
   const std::string beginning =
       absl::StrCat("it uses the global variable '", name, "', which the program has changed after ");
+  if (variable.outdates_set_up() && variable.is_initial()) {
+    return absl::StrCat("the program has cleared the global variable '", name,
+                        "' after set_up() has sent it, and any task might find the old entries. Send it again:\n    ",
+                        line_of_set_up(name));
+  }
   if (variable.outdates_set_up()) {
     return absl::StrCat(beginning, "set_up() has sent it. Send it again after each change:\n    ", line_of_set_up(name),
-                        "\nIf it is only a cache, let a function of set_up() without arguments clear it instead");
+                        "\nIf it is only a cache, let a function of set_up() without arguments clear it instead. "
+                        "Tasks then no longer notice your program's changes of it");
   }
   if (name.find("+0x") != std::string::npos) {
     return beginning +

@@ -20,7 +20,7 @@ SCENES = {
     "scratch": "0: 0 6 14 24 36",
     "set_up_and_main": "0: 134 135",
     "advice": "0: .*'prices'.*" + re.escape("client.set_up([](const auto& given) { prices = given; }, prices);") + ".*\n42",
-    "changed_after_set_up": "3: 42 .*'prices', which the program has changed after set_up.* 43 .*changed after set_up.*",
+    "changed_after_set_up": "3: 42 .*'prices', which the program has changed after set_up.* 43 .*has cleared .*'prices'.*",
     "set_up_with_an_effect": "0: .*'prices', which the program has changed after set_up.*\n0\n.*changed after set_up.*",
     "set_up_of_one_member": "0: 101",
     "set_up_that_reads_a_pointer": "3: .*the global variable 'text'.*",
