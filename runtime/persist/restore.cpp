@@ -351,8 +351,10 @@ void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
       throw Unavailable(subject_ + ": " + error.what());
     } catch (...) {
       throw Error(subject_ + ": cannot continue with " + plans_[i].title() + ": " +
-                  Failure{std::current_exception(), ""}.message() + ", or " +
-                  or_forget(chosen_[i]->header.name, chosen_[i]->header.flags) + ". " + or_start_afresh());
+                  Failure{std::current_exception(), ""}.message() + ", or " + kStartAfresh + ". Only if " +
+                  (plans_[i].inlets.empty() ? "the later nodes may count its elements twice, "
+                                            : "its results may lack the earlier elements, ") +
+                  or_forget(chosen_[i]->header.name, chosen_[i]->header.flags));
     }
   }
 }

@@ -159,7 +159,9 @@ TEST_F(Positions, AShorterOrOtherInputIsRefused) {
   folder.write("app.log", "a\n");
   EXPECT_THAT(refusal_of([] { read_log(1min); }), HasSubstr("'app.log' has 2 bytes, so it is shorter than the 4"));
   folder.write("app.log", "x\ny\nz\n");
-  EXPECT_THAT(refusal_of([] { read_log(1min); }), HasSubstr("is not the one that the snapshot has read"));
+  EXPECT_THAT(
+      refusal_of([] { read_log(1min); }),
+      ::testing::ContainsRegex("is not the one that the snapshot has read.*START_AFRESH.*twice, drop its state"));
   folder.remove("app.log");
   EXPECT_THAT(refusal_of([] { read_log(1min); }), HasSubstr("is missing"));
   folder.write("app.log", "a\nb\nc\n");
