@@ -50,12 +50,8 @@ std::string on_one_line(const std::string& signature) {
   return text.empty() ? "nothing" : text;
 }
 
-// Returns the advice that ends an error. `forget` leaves the other nodes as they are. So a forgotten source repeats its
-// elements to them, and any other forgotten node misses the earlier elements.
-std::string or_start_afresh() {
-  return std::string("Forgetting one node can repeat or omit elements. To compute all results again, ") + kStartAfresh;
-}
-
+// `forget` leaves the other nodes as they are. So a forgotten source repeats its elements to them, and any other
+// forgotten node misses the earlier elements. Each error with this advice must say so.
 std::string or_forget(const std::string& name, std::uint64_t flags) {
   const std::string option = "{.forget = {\"" + name + "\"}}";
   return (flags & FileNodeHeader::kWasForgotten) == 0
@@ -185,8 +181,10 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
                  "', but no node of the program takes its state. If it has a new name, add renamed(\"" + header.name +
                  "\", \"...\") to .upgrades. Otherwise " + or_forget(header.name, 0);
   }
-  if (!problems_.empty())
-    throw Error(subject_ + ": the program does not fit the state file." + problems_ + "\n" + or_start_afresh());
+  if (!problems_.empty()) {
+    throw Error(subject_ + ": the program does not fit the state file." + problems_ +
+                "\nForgetting one node can repeat or omit elements. To compute all results again, " + kStartAfresh);
+  }
   refuse_changed_choices(subject_, plans_, chosen_, stored_);
   make_header();
 }
@@ -352,7 +350,7 @@ void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
     } catch (...) {
       throw Error(subject_ + ": cannot continue with " + plans_[i].title() + ": " +
                   Failure{std::current_exception(), ""}.message() + ", or " + kStartAfresh + ". Only if " +
-                  (plans_[i].inlets.empty() ? "the later nodes may count its elements twice, "
+                  (plans_[i].inlets.empty() ? "the later nodes may miss its elements or count them twice, "
                                             : "its results may lack the earlier elements, ") +
                   or_forget(chosen_[i]->header.name, chosen_[i]->header.flags));
     }

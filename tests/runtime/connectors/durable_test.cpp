@@ -220,7 +220,9 @@ TEST_F(DurableHttp, FindsItsJournalInAMovedFolderAndUnderANewName) {
 TEST_F(DurableHttp, RefusesAMissingJournalUntilTheSourceIsForgotten) {
   crash_after("a");
   std::filesystem::remove_all(job / "state.db-messages");
-  EXPECT_THAT(refusal_of([&] { restart(); }), HasSubstr("is missing. Put it back beside the state file, or drop"));
+  EXPECT_THAT(
+      refusal_of([&] { restart(); }),
+      ::testing::ContainsRegex("is missing. Put it back beside the state file, or start afresh.*drop its state"));
   restart({.forget = {"in"}});
   ASSERT_EQ(post("b"), 200);
   restart({.forget = {"in"}});
