@@ -9,7 +9,6 @@ namespace {
 
 enum Step : std::uint32_t { kClientBatch = 1, kClientInbox, kWorkerBatch, kWorkerInbox, kTaskBatch, kSliceBytes };
 
-// Protobuf skips groups. FrameReader leaves a small item to protobuf, and refuses groups elsewhere.
 bool has_field(const google::protobuf::MessageLite& item, bool (*matches)(const google::protobuf::UnknownField&)) {
   google::protobuf::UnknownFieldSet fields;
   PENSTOCK_CHECK(fields.ParseFromString(item.SerializeAsString()));
@@ -19,6 +18,7 @@ bool has_field(const google::protobuf::MessageLite& item, bool (*matches)(const 
   return false;
 }
 
+// Protobuf skips groups. FrameReader leaves a small item to protobuf, and refuses groups elsewhere.
 bool has_group(const google::protobuf::MessageLite& item) {
   return has_field(item, [](const auto& field) { return field.type() == google::protobuf::UnknownField::TYPE_GROUP; });
 }
