@@ -111,6 +111,9 @@ struct Watches::Shared {
     all.pointers = image->pointers;
     image->captured = capture(variable, all);
     v1::GlobalVariable& message = image->captured.message;
+    // An initial value would not replace that of a set-up. So a variable that the program has changed back counts as changed.
+    if (!message.is_initial()) ever_changed.insert(&variable);
+    if (message.has_value() && ever_changed.contains(&variable)) message.set_is_initial(false);
     if (const auto copy = copied.find(&variable); copy != copied.end()) {
       message.set_outdates_set_up(!copy->second.is_current(variable));
       for (const Digest& block : message.outdates_set_up() ? std::vector<Digest>() : copy->second.blocks)
@@ -145,6 +148,7 @@ struct Watches::Shared {
   std::vector<WatchPtr> recent PENSTOCK_GUARDED_BY(mutex) = {};  // so that a loop of short plans analyses its code once
   std::vector<Word> set_ups PENSTOCK_GUARDED_BY(mutex) = {};
   std::map<const Variable*, Baseline> copied PENSTOCK_GUARDED_BY(mutex) = {};
+  std::set<const Variable*> ever_changed PENSTOCK_GUARDED_BY(mutex) = {};
   std::uint64_t libraries PENSTOCK_GUARDED_BY(mutex) = 0;
 };
 
@@ -169,22 +173,25 @@ class VariableWatch final : public Watch, public std::enable_shared_from_this<Va
   bool is_constant() const override { return is_constant_.load(std::memory_order_relaxed); }
   bool takes_functions() const override { return takes_functions_.load(std::memory_order_relaxed); }
 
-  // Call it for the watch of a set-up, before look(). A function probably assigns its arguments to the variables that cannot
-  // be sent if it is pure, or if it takes a map or a set. These variables are then watched for later changes.
-  void note_set_up(Watches::Shared& shared, std::string_view signature) {
+  // Call it for the watch of a set-up, before look(). It finds the variables that the set-up sends, and watches them for
+  // later changes. A variable that is itself an argument is sent. A function that is pure, or that takes a container,
+  // probably also assigns its arguments to the variables that cannot travel. Any other function may load them from a file.
+  void note_set_up(Watches::Shared& shared, std::string_view signature, std::span<const Word> addresses) {
     const detail::MutexLock lock(mutex_);
     update(Depth::kTask);
     const std::string_view arguments = signature.substr(0, signature.rfind("->"));
-    const bool takes_map_or_set = arguments.find('<') != std::string_view::npos;
-    const bool assigns_arguments = !arguments.ends_with("()") && (reach_.is_pure || takes_map_or_set);
+    const bool takes_container = arguments.find_first_of("<[", arguments.find('(')) != std::string_view::npos;
+    const bool assigns_arguments = !arguments.ends_with("()") && (reach_.is_pure || takes_container);
     const detail::MutexLock shared_lock(shared.mutex);
     for (const Watched& each : watched_) {
       const v1::GlobalVariable& message = each.image->captured.message;
       // A map that the program has cleared has no addresses.
       const bool was_copied = shared.copied.erase(each.variable) > 0;
       if (was_copied) shared.forget_image(*each.variable);
-      if (assigns_arguments && message.has_destructor() && (was_copied || !message.addresses().empty()))
-        shared.note_copy(*each.variable);
+      const bool is_argument =
+          std::ranges::any_of(addresses, [&](Word address) { return each.variable->range().contains(address); });
+      const bool cannot_travel = message.has_destructor() && (was_copied || !message.addresses().empty());
+      if (is_argument || (assigns_arguments && cannot_travel)) shared.note_copy(*each.variable);
     }
   }
 
@@ -424,7 +431,7 @@ WatchPtr Watches::of(std::span<const detail::Stage> stages, bool is_pinned) {
   return watch;
 }
 
-SnapshotPtr Watches::add_set_up(const detail::Stage& stage) {
+SnapshotPtr Watches::add_set_up(const detail::Stage& stage, std::span<const std::uintptr_t> addresses) {
   take_baselines(/*is_at_start=*/false);
   std::vector<Word> roots;
   add_roots(stage, roots);
@@ -435,7 +442,7 @@ SnapshotPtr Watches::add_set_up(const detail::Stage& stage) {
     }
   }
   const auto watch = std::make_shared<VariableWatch>(shared_, std::move(roots), Role::kSetUp);
-  watch->note_set_up(*shared_, stage.signature);
+  watch->note_set_up(*shared_, stage.signature, addresses);
   return watch->look(Watch::Depth::kTask);
 }
 

@@ -66,8 +66,8 @@ class Watches {
   // `is_pinned` says that the tasks are meant for one worker. Those of run_on_all() then count as a set-up.
   WatchPtr of(std::span<const detail::Stage> stages, bool is_pinned);
   // Returns the snapshot for a function of set_up(). The objects that it makes may call further code, so later watches
-  // include this function.
-  SnapshotPtr add_set_up(const detail::Stage& stage);
+  // include this function. `addresses` are those of its arguments.
+  SnapshotPtr add_set_up(const detail::Stage& stage, std::span<const std::uintptr_t> addresses);
 
   struct Shared;
 

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iostream>
+#include <list>
 #include <map>
 #include <mutex>
 #include <numeric>
@@ -27,6 +28,8 @@ long offset = 0;
 std::vector<long> large;
 std::vector<long> results;
 std::map<int, long> prices;
+std::list<long> fees;
+std::shared_ptr<long> rebate;
 long table[4];
 const char* text = nullptr;
 std::ofstream output;
@@ -151,15 +154,20 @@ void changed_after_set_up(const Client& client) {
   client.submit(price, 1).get();
 }
 
+template <class Function>
+void print_result_or_refusal(const Client& client, Function function) {
+  try {
+    std::cout << client.submit(function).get() << '\n';
+  } catch (const penstock::TaskRefused& error) {
+    std::cout << error.what() << '\n';
+  }
+}
+
 // It also sends the map again after it has cleared it.
 void set_up_with_an_effect(const Client& client) {
   const auto send = [&] { client.set_up([](const auto& given) { prices = given, std::fflush(stdout); }, prices); };
   const auto print_price = [&] {
-    try {
-      std::cout << client.submit([] { return prices.contains(1) ? prices.at(1) : 0; }).get() << '\n';
-    } catch (const penstock::TaskRefused& error) {
-      std::cout << error.what() << '\n';
-    }
+    print_result_or_refusal(client, [] { return prices.contains(1) ? prices.at(1) : 0; });
   };
   prices[1] = 42;
   send();
@@ -170,6 +178,48 @@ void set_up_with_an_effect(const Client& client) {
   print_price();
   prices[1] = 44;
   print_price();
+}
+
+// The program sends an empty map, a list and a pointer, and changes each of them afterwards.
+void other_values_after_set_up(const Client& client) {
+  client.set_up([](const auto& given) { prices = given; }, prices);
+  prices[1] = 42;
+  print_result_or_refusal(client, [] { return prices.size(); });
+
+  fees = {1};
+  client.set_up([](const auto& given) { fees = given, std::fflush(stdout); }, std::list(fees));
+  print_result_or_refusal(client, [] { return fees.front(); });
+  fees.front() = 2;
+  print_result_or_refusal(client, [] { return fees.front(); });
+
+  rebate = std::make_shared<long>(3);
+  client.set_up([](const auto& given) { rebate = given; }, rebate);
+  print_result_or_refusal(client, [] { return *rebate; });
+  *rebate = 4;
+  print_result_or_refusal(client, [] { return *rebate; });
+}
+
+// The variables get their initial values back.
+void reset_after_set_up(const Client& client) {
+  const auto print_sum = [&] { print_result_or_refusal(client, [] { return offset + std::ssize(results); }); };
+  offset = 20;
+  results = {1, 2, 3};
+  client.set_up([](long number, const std::vector<long>& all) { offset = number, results = all; }, 20L, results);
+  print_sum();
+  offset = 0;
+  results = std::vector<long>();
+  print_sum();
+}
+
+// As the manual advises, main() calls the function of the set-up too.
+void loaded_by_both(const Client& client) {
+  const auto load = [](const std::string& path) { std::ifstream(path) >> prices[1]; };
+  for (const std::string path : {"5", "6"}) {
+    std::ofstream(path) << path;
+    client.set_up(load, path);
+    load(path);
+    print_result_or_refusal(client, [] { return prices.at(1); });
+  }
 }
 
 void with_set_ups(const Client& client, const std::string& name) {
@@ -368,6 +418,9 @@ void run(const std::string& name) {
   if (name == "advice") advice(client);
   if (name == "changed_after_set_up") changed_after_set_up(client);
   if (name == "set_up_with_an_effect") set_up_with_an_effect(client);
+  if (name == "other_values_after_set_up") other_values_after_set_up(client);
+  if (name == "reset_after_set_up") reset_after_set_up(client);
+  if (name == "loaded_by_both") loaded_by_both(client);
   with_set_ups(client, name);
   if (name == "held_mutex") {
     const std::lock_guard held(mutex);
