@@ -88,10 +88,10 @@ class Driver final : public detail::TaskPort,
   bool verifies() const override { return verifier_ != nullptr; }
 
   // Lets later tasks run in processes that have made this call. Throws Error if that is not possible.
-  // `addresses` are those of its arguments.
-  void set_up(SetUp call, std::span<const std::uintptr_t> addresses);
+  // `extents` are those of its arguments.
+  void set_up(SetUp call, const proto_globals::Extents& extents);
   // Returns null if this client has no processes that could repeat the call.
-  std::shared_ptr<RepeatedCall> repeat_later(SetUp call, std::span<const std::uintptr_t> addresses,
+  std::shared_ptr<RepeatedCall> repeat_later(SetUp call, const proto_globals::Extents& extents,
                                              std::vector<std::string> processes);
   // Returns the key of the tenant of later tasks, or an empty text.
   std::string tenant_key() const;
@@ -195,7 +195,7 @@ class Driver final : public detail::TaskPort,
   detail::PlanPtr find_call_plan(CallPlans::Call call, absl::FunctionRef<detail::Stage()> make_stage);
   void load_decoder() const;
   PlanNeeds needs_of(const std::vector<detail::Stage>& stages, const TaskOptions& options);
-  void add_globals(SetUp& call, std::span<const std::uintptr_t> addresses);
+  void add_globals(SetUp& call, const proto_globals::Extents& extents);
   std::shared_ptr<const void> broadcast(const std::string& name, detail::Payload bytes, const detail::PlanPtr& store);
   // Returns null if neither a set_up() nor a change of a global variable has come since the plan was made, or if the plan
   // keeps those of its time.

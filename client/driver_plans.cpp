@@ -42,8 +42,8 @@ PlanNeeds Driver::needs_of(const std::vector<detail::Stage>& stages, const TaskO
   return needs;
 }
 
-void Driver::add_globals(SetUp& call, std::span<const std::uintptr_t> addresses) {
-  const proto_globals::SnapshotPtr snapshot = watches_.add_set_up(call.stage, addresses);
+void Driver::add_globals(SetUp& call, const proto_globals::Extents& extents) {
+  const proto_globals::SnapshotPtr snapshot = watches_.add_set_up(call.stage, extents);
   call.stage.globals = snapshot->bytes;
   call.uses.push_back(snapshot);
   proto_globals::describe_values(*snapshot, [&call](std::string_view text) { call.values += text; });

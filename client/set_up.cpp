@@ -3,7 +3,6 @@
 #include <exception>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,14 +55,13 @@ void call_here(const client::SetUp& call) {
 
 }  // namespace
 
-void Client::add_set_up(const detail::CallSpec& call, detail::CallArguments arguments,
-                        const Addresses& addresses) const {
+void Client::add_set_up(const detail::CallSpec& call, detail::CallArguments arguments, const Extents& extents) const {
   auto stage = detail::make_stage(*call.entry, arguments.constants_of(call));
   if (!stage.ok()) throw Error(std::string(stage.status().message()));
-  driver().set_up({*std::move(stage), whole_input_of(arguments), arguments.take_uses()}, addresses);
+  driver().set_up({*std::move(stage), whole_input_of(arguments), arguments.take_uses()}, extents);
 }
 
-void client::Driver::set_up(SetUp call, std::span<const std::uintptr_t> addresses) {
+void client::Driver::set_up(SetUp call, const proto_globals::Extents& extents) {
   if (!options_.task_key.empty()) {
     throw Error("a task cannot call set_up(). Call it in the program, and it also holds for the tasks of its tasks");
   }
@@ -73,7 +71,7 @@ void client::Driver::set_up(SetUp call, std::span<const std::uintptr_t> addresse
     return call_here(call);
   }
   const std::optional<SetUp> copy = verifier_ ? std::optional(call) : std::nullopt;
-  add_globals(call, addresses);
+  add_globals(call, extents);
   tenants_.add(std::move(call));
   call_plans_.clear();
   if (!copy) return;
@@ -89,7 +87,7 @@ void client::Driver::set_up(SetUp call, std::span<const std::uintptr_t> addresse
 std::shared_ptr<client::RepeatedCall> Client::repeat_later(const std::vector<WorkerInfo>& workers,
                                                            const detail::CallSpec& call,
                                                            detail::CallArguments arguments,
-                                                           const Addresses& addresses) const {
+                                                           const Extents& extents) const {
   auto stage = detail::make_stage(*call.entry, arguments.constants_of(call));
   if (!stage.ok()) throw Error(std::string(stage.status().message()));
   std::string input;
@@ -98,7 +96,7 @@ std::shared_ptr<client::RepeatedCall> Client::repeat_later(const std::vector<Wor
   } catch (const Error&) {
     return nullptr;  // The tasks fail with the same error.
   }
-  return driver().repeat_later({*std::move(stage), std::move(input), arguments.take_uses(), true}, addresses,
+  return driver().repeat_later({*std::move(stage), std::move(input), arguments.take_uses(), true}, extents,
                                usable_workers(workers));
 }
 
@@ -106,11 +104,10 @@ void Client::note_task_of(const std::shared_ptr<client::RepeatedCall>& call, det
   if (call != nullptr) call->add_task(std::move(task));
 }
 
-std::shared_ptr<client::RepeatedCall> client::Driver::repeat_later(SetUp call,
-                                                                   std::span<const std::uintptr_t> addresses,
+std::shared_ptr<client::RepeatedCall> client::Driver::repeat_later(SetUp call, const proto_globals::Extents& extents,
                                                                    std::vector<std::string> processes) {
   if (!options_.task_key.empty() || options_.has_thread_workers) return nullptr;
-  add_globals(call, addresses);
+  add_globals(call, extents);
   auto repeated = tenants_.repeat(std::move(call), std::move(processes));
   if (repeated != nullptr) repeated->excuse_losses_of(weak_from_this());
   return repeated;

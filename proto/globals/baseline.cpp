@@ -43,6 +43,16 @@ bool is_open_file_buffer(Word address, std::string_view bytes) {
          static_cast<const std::filebuf*>(pointer_to(address))->is_open();
 }
 
+// Returns the size of the counts at the beginning of a std::shared_ptr's block, or 0 for another block. They change with each
+// copy of the pointer, and are no part of its value.
+Word size_of_shared_counts(std::string_view block) {
+  const Word table = number_in(block, 0);
+  if (!may_be_address(table) || module_at(table) == nullptr) return 0;
+  const auto word_at = [](Word address) { return number_in(try_to_read(address, kWord).value_or(""), 0); };
+  const Word name_of_type = word_at(word_at(table - kWord) + kWord);
+  return try_to_read(name_of_type, 2 * kWord).value_or("").find("_Sp_counted") != std::string::npos ? 2 * kWord : 0;
+}
+
 // Finds the blocks that belong to a variable. Unused bytes on the heap have old pointers to unrelated blocks, which would make a
 // constant look changed. So below the first level it follows only strings, vectors, and the links between the nodes of a container.
 class BlockFinder {
@@ -62,7 +72,8 @@ class BlockFinder {
       const std::string bytes = try_to_read(block.begin, std::min(block.end - block.begin, kMostSearched)).value_or("");
       if (bytes.empty() || is_stream(bytes)) continue;
       if (to_.blocks.size() == kMostBlocks) return void(to_.is_complete = false);
-      to_.blocks.push_back(Digest::of(block, root));
+      to_.blocks.push_back(
+          Digest::of({std::min(block.begin + size_of_shared_counts(bytes), block.end), block.end}, root));
       for (Word at = 0; at < bytes.size(); at += kWord) {
         const Word word = number_in(bytes, at);
         if (!may_be_address(word)) continue;

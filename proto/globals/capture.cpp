@@ -52,12 +52,13 @@ class Copier {
     if (baseline_ != nullptr) changed_roots_ = baseline_->changed_roots();
   }
 
-  void run() {
+  void run(bool was_changed) {
     const bool is_same = baseline_ != nullptr && changed_roots_.empty() && baseline_->has_same_bytes(variable_);
     // An incomplete baseline may have missed a change, so the value is sent if that is possible.
     const bool is_initial = is_same && baseline_->is_complete;
     to_.message.set_is_initial(is_same);
-    if (is_initial && (variable_.size > kLargestInitialValue || size_of_blocks() > kLargestInitialValue))
+    if (is_initial && !was_changed &&
+        (variable_.size > kLargestInitialValue || size_of_blocks() > kLargestInitialValue))
       return keep_own();
     if (variable_.size > kLargestValue) return refuse();
     may_follow_pointers_ = !is_same;
@@ -65,7 +66,7 @@ class Copier {
     block.set_bytes(bytes_at(variable_.address, variable_.size));
     to_.trace.add(variable_.address, block.bytes());
     copy_variable(block);
-    if (is_same && (has_addresses_ || is_own_in_each_process())) return keep_own();
+    if (is_same && (has_addresses_ || is_own_in_each_process(was_changed))) return keep_own();
     if (is_same && !block.parts().empty() && !is_initial) to_.message.set_is_initial(false);
     if (total_ > kLargestValue || (use_.is_handle && number_in<int>(block.bytes(), 0) > STDERR_FILENO)) return refuse();
     const bool is_whole = !use_.has_unknown_size || !block.parts().empty() || variable_.size <= kWord;
@@ -81,8 +82,8 @@ class Copier {
   }
 
   // A function's flag tells what that process has found or done, such as the features of its CPU.
-  bool is_own_in_each_process() const {
-    return use_.is_handle || baseline_->is_descriptor || !variable_.module.is_main ||
+  bool is_own_in_each_process(bool was_changed) const {
+    return use_.is_handle || baseline_->is_descriptor || (!variable_.module.is_main && !was_changed) ||
            (variable_.guard != 0 && variable_.size == 1);
   }
 
@@ -282,7 +283,7 @@ std::size_t count_pointers(const Variable& variable, Range block) {
   return count;
 }
 
-Capture capture(const Variable& variable, const Use& use) {
+Capture capture(const Variable& variable, const Use& use, bool was_changed) {
   Capture captured;
   // The guard comes first, so that a construction at the same time is noticed later.
   const std::string guard = bytes_at(variable.guard, variable.guard != 0 ? 1 : 0);
@@ -290,7 +291,7 @@ Capture capture(const Variable& variable, const Use& use) {
   // Another thread may hold a mutex in the variable for a moment.
   constexpr int kMostAttempts = 200;
   for (int attempt = 1; is_constructed; ++attempt) {
-    Copier(variable, use, captured = {}).run();
+    Copier(variable, use, captured = {}).run(was_changed);
     if (!captured.looks_locked || attempt == kMostAttempts) break;
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
@@ -336,9 +337,10 @@ std::string cannot_be_sent(const v1::GlobalVariable& variable) {
                         line_of_set_up(name));
   }
   if (variable.outdates_set_up()) {
-    return absl::StrCat(beginning, "set_up() has sent it. Send it again after each change:\n    ", line_of_set_up(name),
-                        "\nIf it is only a cache, let a function of set_up() without arguments clear it instead. "
-                        "Tasks then no longer notice your program's changes of it");
+    return absl::StrCat(
+        beginning, "set_up() has sent it. Send it again after each change:\n    ", line_of_set_up(name),
+        "\nIf it is only a cache, do not send it, but let a function of set_up() without arguments clear it. "
+        "Tasks then do not notice your program's changes of it");
   }
   if (name.find("+0x") != std::string::npos) {
     return beginning +

@@ -20,7 +20,8 @@ struct Capture {
   bool looks_locked = false;  // it may contain a locked mutex
 };
 
-Capture capture(const Variable& variable, const Use& use);
+// Workers keep some initial values themselves, such as large ones. `was_changed` says that a set-up may have replaced theirs.
+Capture capture(const Variable& variable, const Use& use, bool was_changed);
 
 // Returns how many words of the variable point into the block.
 std::size_t count_pointers(const Variable& variable, Range block);

@@ -13,10 +13,6 @@
 namespace penstock::proto_globals {
 namespace {
 
-bool is_generator(const SentVariable& sent) {
-  return sent.message->is_generator() || !Generator::twisters_in(sent.variable->range(), "").empty();
-}
-
 const std::time_t time_of_loading = std::time(nullptr);
 
 // An unused engine begins with its seed. If that is time(), other processes have started in the same second. The range is
@@ -27,6 +23,10 @@ bool is_recent_time(Word seed) {
 }
 
 }  // namespace
+
+bool is_generator(const SentVariable& sent) {
+  return sent.message->is_generator() || !Generator::twisters_in(sent.variable->range(), "").empty();
+}
 
 std::shared_ptr<const v1::GlobalBlock> value_of(const v1::GlobalVariable& message) {
   std::shared_ptr<const v1::GlobalBlock> value;
@@ -73,6 +73,7 @@ std::string Installer::install(const SentVariable& sent, bool frees) {
   if (const auto found = states_.find(&variable);
       found != states_.end() && found->second.is_of_set_up &&
       ((!is_whole && !message.outdates_set_up()) || (found->second.is_unique && is_generator(sent)))) {
+    found->second.written.undo(frees);
     found->second.version = message.version();
     return "";
   }

@@ -60,6 +60,9 @@ class Installer {
   std::map<std::pair<Word, Word>, Variable> pieces_;  // of a stripped module, by address and size
 };
 
+// Returns whether the variable is or contains a random generator.
+bool is_generator(const SentVariable& sent);
+
 // Returns the value of the variable, or null if it has none. Throws MissingSharedValue, and Error for an invalid value.
 std::shared_ptr<const v1::GlobalBlock> value_of(const v1::GlobalVariable& message);
 

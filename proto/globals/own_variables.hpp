@@ -16,9 +16,9 @@ class OwnVariables {
   bool admit(const SentVariable& sent, const Installer& installer) {
     const Variable& variable = *sent.variable;
     const v1::GlobalVariable& message = *sent.message;
-    if (message.outdates_set_up()) return false;
     // A value with addresses, such as a map, cannot be compared. This process must then have prepared its own.
     const bool has_addresses = !message.addresses().empty();
+    if (message.outdates_set_up()) return !has_addresses && !message.is_initial() && is_equal(sent);
     if (installer.is_of_set_up(variable)) return has_addresses || installer.has(sent) || is_equal(sent);
     if (message.is_initial()) {
       if (!message.is_read_only() && !is_changed(variable)) left_to_tasks_.insert(&variable);

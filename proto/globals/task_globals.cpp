@@ -302,6 +302,7 @@ class PlanGlobals final : public TaskGlobals {
       has_effect |= is_changed;
       if (!is_changed && is_lacking && variable.has_destructor() && !installer.is_of_set_up(*sent.variable))
         missed = &variable;
+      if (!is_changed && is_lacking && variable.outdates_set_up()) refuse(cannot_be_sent(variable));
       const bool is_of_client = !variable.addresses().empty() || !variable.refusal().empty();
       // The program around an embedded worker has files of its own.
       const bool may_open = is_changed && is_of_client && process().serves_one_client;
@@ -335,7 +336,7 @@ class PlanGlobals final : public TaskGlobals {
       if (is_set_up_ && !is_prepared) earlier_.emplace_back(each, Baseline::of(*each.variable));
       if (!is_set_up_ || message.is_read_only()) {
         if (!is_admitted) return kept_by_other_process(message);
-      } else if (suits_set_up(message) && !message.is_initial() && !message_.has_entropy() &&
+      } else if (suits_set_up(message) && !message.is_initial() && !(message_.has_entropy() && is_generator(each)) &&
                  !OwnVariables::is_equal(each)) {
         to_be_sent_.push_back(each);
       }

@@ -96,6 +96,15 @@ void add_roots(const detail::Stage& stage, std::vector<Word>& roots) {
   for (const CodeInConstants& code : code_in(stage.constants)) roots.push_back(code.address);
 }
 
+// Tells a set-up that sends variables from one that loads them from a file. main() may call the latter too, and that must
+// not count as a change.
+bool probably_assigns_arguments(std::string_view signature, const Reach& reach) {
+  const std::string_view call = signature.substr(0, signature.rfind("->"));
+  const bool takes_map_or_set = call.find('<') != std::string_view::npos;
+  const bool takes_sequence = call.find('[', call.find('(')) != std::string_view::npos;
+  return !call.ends_with("()") && (reach.is_pure || takes_map_or_set || (takes_sequence && !reach.may_use_paths));
+}
+
 }  // namespace
 
 struct Watches::Shared {
@@ -109,15 +118,20 @@ struct Watches::Shared {
     }
     Use all = use;
     all.pointers = image->pointers;
-    image->captured = capture(variable, all);
+    const auto changed = has_changed.find(&variable);
+    const bool was_changed = changed != has_changed.end() && changed->second;
+    image->captured = capture(variable, all, was_changed);
     v1::GlobalVariable& message = image->captured.message;
-    // An initial value would not replace that of a set-up. So a variable that the program has changed back counts as changed.
-    if (!message.is_initial()) ever_changed.insert(&variable);
-    if (message.has_value() && ever_changed.contains(&variable)) message.set_is_initial(false);
+    if (changed != has_changed.end()) changed->second |= !message.is_initial();
     if (const auto copy = copied.find(&variable); copy != copied.end()) {
       message.set_outdates_set_up(!copy->second.is_current(variable));
       for (const Digest& block : message.outdates_set_up() ? std::vector<Digest>() : copy->second.blocks)
         image->captured.trace.add(block);
+    }
+    // An initial value would not replace that of a set-up. So a variable that the program has changed back counts as changed.
+    if (was_changed && message.is_initial() && message.has_value()) {
+      message.set_is_initial(false);
+      message.set_outdates_set_up(true);
     }
     const std::uint64_t hash = hash_of(message.value());
     message.set_version(4 * hash + (message.outdates_set_up() ? 2 : 0) + (message.is_initial() ? 1 : 0));
@@ -132,12 +146,9 @@ struct Watches::Shared {
     return image;
   }
 
-  // Notes that a set-up has sent the present value of a variable that cannot travel by itself.
+  // Notes that a set-up has sent the present value of a variable.
   void note_copy(const Variable& variable) PENSTOCK_REQUIRES(mutex) {
     copied.insert_or_assign(&variable, Baseline::of(variable));
-    forget_image(variable);
-  }
-  void forget_image(const Variable& variable) PENSTOCK_REQUIRES(mutex) {
     if (const ImagePtr old = std::exchange(images[&variable], {}).lock()) old->is_superseded = true;
   }
 
@@ -148,7 +159,8 @@ struct Watches::Shared {
   std::vector<WatchPtr> recent PENSTOCK_GUARDED_BY(mutex) = {};  // so that a loop of short plans analyses its code once
   std::vector<Word> set_ups PENSTOCK_GUARDED_BY(mutex) = {};
   std::map<const Variable*, Baseline> copied PENSTOCK_GUARDED_BY(mutex) = {};
-  std::set<const Variable*> ever_changed PENSTOCK_GUARDED_BY(mutex) = {};
+  // For each variable that a set-up can reach, this says whether it has had another value than its initial one since then.
+  std::map<const Variable*, bool> has_changed PENSTOCK_GUARDED_BY(mutex) = {};
   std::uint64_t libraries PENSTOCK_GUARDED_BY(mutex) = 0;
 };
 
@@ -173,25 +185,21 @@ class VariableWatch final : public Watch, public std::enable_shared_from_this<Va
   bool is_constant() const override { return is_constant_.load(std::memory_order_relaxed); }
   bool takes_functions() const override { return takes_functions_.load(std::memory_order_relaxed); }
 
-  // Call it for the watch of a set-up, before look(). It finds the variables that the set-up sends, and watches them for
-  // later changes. A variable that is itself an argument is sent. A function that is pure, or that takes a container,
-  // probably also assigns its arguments to the variables that cannot travel. Any other function may load them from a file.
-  void note_set_up(Watches::Shared& shared, std::string_view signature, std::span<const Word> addresses) {
+  // Call it for the watch of a set-up, before look(). From then on, the variables that it sends are watched for changes.
+  void note_set_up(Watches::Shared& shared, std::string_view signature, const Extents& arguments) {
     const detail::MutexLock lock(mutex_);
     update(Depth::kTask);
-    const std::string_view arguments = signature.substr(0, signature.rfind("->"));
-    const bool takes_container = arguments.find_first_of("<[", arguments.find('(')) != std::string_view::npos;
-    const bool assigns_arguments = !arguments.ends_with("()") && (reach_.is_pure || takes_container);
+    const bool assigns_arguments = probably_assigns_arguments(signature, reach_);
     const detail::MutexLock shared_lock(shared.mutex);
     for (const Watched& each : watched_) {
+      const Variable& variable = *each.variable;
       const v1::GlobalVariable& message = each.image->captured.message;
+      shared.has_changed[&variable] |= !message.is_initial();
+      const bool is_argument = std::ranges::count(arguments, Extents::value_type(variable.address, variable.size)) > 0;
       // A map that the program has cleared has no addresses.
-      const bool was_copied = shared.copied.erase(each.variable) > 0;
-      if (was_copied) shared.forget_image(*each.variable);
-      const bool is_argument =
-          std::ranges::any_of(addresses, [&](Word address) { return each.variable->range().contains(address); });
-      const bool cannot_travel = message.has_destructor() && (was_copied || !message.addresses().empty());
-      if (is_argument || (assigns_arguments && cannot_travel)) shared.note_copy(*each.variable);
+      const bool cannot_travel =
+          message.has_destructor() && (shared.copied.contains(&variable) || !message.addresses().empty());
+      if (is_argument || (assigns_arguments && cannot_travel)) shared.note_copy(variable);
     }
   }
 
@@ -431,7 +439,7 @@ WatchPtr Watches::of(std::span<const detail::Stage> stages, bool is_pinned) {
   return watch;
 }
 
-SnapshotPtr Watches::add_set_up(const detail::Stage& stage, std::span<const std::uintptr_t> addresses) {
+SnapshotPtr Watches::add_set_up(const detail::Stage& stage, const Extents& extents) {
   take_baselines(/*is_at_start=*/false);
   std::vector<Word> roots;
   add_roots(stage, roots);
@@ -442,7 +450,7 @@ SnapshotPtr Watches::add_set_up(const detail::Stage& stage, std::span<const std:
     }
   }
   const auto watch = std::make_shared<VariableWatch>(shared_, std::move(roots), Role::kSetUp);
-  watch->note_set_up(*shared_, stage.signature, addresses);
+  watch->note_set_up(*shared_, stage.signature, extents);
   return watch->look(Watch::Depth::kTask);
 }
 

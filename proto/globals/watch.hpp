@@ -7,6 +7,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "penstock/detail/tasks/stage.hpp"
@@ -55,6 +56,9 @@ class Watch {
 };
 using WatchPtr = std::shared_ptr<Watch>;
 
+// The address and the size of some objects.
+using Extents = std::vector<std::pair<std::uintptr_t, std::size_t>>;
+
 // The watches of one client. Thread-safe.
 class Watches {
  public:
@@ -66,8 +70,8 @@ class Watches {
   // `is_pinned` says that the tasks are meant for one worker. Those of run_on_all() then count as a set-up.
   WatchPtr of(std::span<const detail::Stage> stages, bool is_pinned);
   // Returns the snapshot for a function of set_up(). The objects that it makes may call further code, so later watches
-  // include this function. `addresses` are those of its arguments.
-  SnapshotPtr add_set_up(const detail::Stage& stage, std::span<const std::uintptr_t> addresses);
+  // include this function. `extents` are those of its arguments.
+  SnapshotPtr add_set_up(const detail::Stage& stage, const Extents& extents);
 
   struct Shared;
 

@@ -9,10 +9,11 @@ endfunction()
 
 add_library(globals_package SHARED package.cpp)
 set_target_properties(globals_package PROPERTIES CXX_VISIBILITY_PRESET default LIBRARY_OUTPUT_DIRECTORY site-packages)
+set_source_files_properties(set_up_scenes.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # It has variables of its own.
 if(PENSTOCK_SANITIZE)
-  penstock_program(globals_scenes scenes.cpp)  # with optimisation, because of the kind `spilling` below
+  penstock_program(globals_scenes scenes.cpp set_up_scenes.cpp)  # with optimisation, because of the kind `spilling` below
 else()
-  penstock_test_program(globals_scenes scenes.cpp)
+  penstock_test_program(globals_scenes scenes.cpp set_up_scenes.cpp)
 endif()
 target_link_libraries(globals_scenes PRIVATE globals_package penstock::penstock penstock_worker)
 # ThreadSanitizer takes the address of each variable, so none of them seems to be only read.
@@ -23,7 +24,7 @@ penstock_globals_test(scenes scenes_test.py $<TARGET_FILE:globals_scenes> ${left
 
 # clang ends each noexcept function with a call of its own, which must not count as an effect.
 if(penstock_use_clang AND NOT PENSTOCK_SANITIZE)
-  penstock_program(globals_clang_scenes scenes.cpp)
+  penstock_program(globals_clang_scenes scenes.cpp set_up_scenes.cpp)
   set_target_properties(globals_clang_scenes PROPERTIES CXX_COMPILER_LAUNCHER "${penstock_use_clang}")
   target_compile_options(globals_clang_scenes PRIVATE -O0)
   target_link_options(globals_clang_scenes PRIVATE -fuse-ld=mold)

@@ -8,7 +8,6 @@
 #include <filesystem>
 #include <fstream>
 #include <iostream>
-#include <list>
 #include <map>
 #include <mutex>
 #include <numeric>
@@ -18,6 +17,7 @@
 #include <thread>
 
 #include "package.hpp"
+#include "set_up_scenes.hpp"
 
 using penstock::Client;
 
@@ -28,11 +28,7 @@ long offset = 0;
 std::vector<long> large;
 std::vector<long> results;
 std::map<int, long> prices;
-std::list<long> fees;
-std::shared_ptr<long> rebate;
 long table[4];
-const char* text = nullptr;
-std::ofstream output;
 std::mutex mutex;
 struct {
   long size = 0;
@@ -107,135 +103,6 @@ long with_scratch(long x) {
   current = x;
   const long scaled = Client::current().submit(scale, x).get();
   return scaled + current + std::reduce(parts.begin(), parts.end());
-}
-
-void set_up_and_main(const Client& client) {
-  const auto append = [] { results.push_back(offset); };
-  const auto look = [] { return static_cast<long>(results.size()) * 100 + results.back() * 10 + factor; };
-  offset = 3;
-  factor = 2;
-  append();
-  client.set_up(append);
-  client.set_up([](long given) { factor = given; }, 4L);
-  std::cout << client.submit(look).get() << ' ';
-  factor = 5;
-  std::cout << client.submit(look).get();
-}
-
-// The first task is refused. The program then follows the advice.
-void advice(const Client& client) {
-  const auto price = [](int item) { return prices.at(item); };
-  prices[1] = 42;
-  try {
-    client.submit(price, 1).get();
-  } catch (const penstock::TaskRefused& error) {
-    std::cout << error.what() << '\n';
-  }
-  client.set_up([](const auto& given) { prices = given; }, prices);
-  std::cout << client.submit(price, 1).get();
-}
-
-// The program sends a map, changes it, and follows the advice to send it again.
-void changed_after_set_up(const Client& client) {
-  const auto price = [](int item) { return prices.at(item); };
-  const auto send = [&] { client.set_up([](const auto& given) { prices = given; }, prices); };
-  prices[1] = 42;
-  send();
-  std::cout << client.submit(price, 1).get() << ' ';
-  prices[1] = 43;
-  try {
-    client.submit(price, 1).get();
-  } catch (const penstock::TaskRefused& error) {
-    std::cout << error.what() << ' ';
-  }
-  send();
-  std::cout << client.submit(price, 1).get() << ' ';
-  prices.clear();
-  client.submit(price, 1).get();
-}
-
-template <class Function>
-void print_result_or_refusal(const Client& client, Function function) {
-  try {
-    std::cout << client.submit(function).get() << '\n';
-  } catch (const penstock::TaskRefused& error) {
-    std::cout << error.what() << '\n';
-  }
-}
-
-// It also sends the map again after it has cleared it.
-void set_up_with_an_effect(const Client& client) {
-  const auto send = [&] { client.set_up([](const auto& given) { prices = given, std::fflush(stdout); }, prices); };
-  const auto print_price = [&] {
-    print_result_or_refusal(client, [] { return prices.contains(1) ? prices.at(1) : 0; });
-  };
-  prices[1] = 42;
-  send();
-  prices[1] = 43;
-  print_price();
-  prices.clear();
-  send();
-  print_price();
-  prices[1] = 44;
-  print_price();
-}
-
-// The program sends an empty map, a list and a pointer, and changes each of them afterwards.
-void other_values_after_set_up(const Client& client) {
-  client.set_up([](const auto& given) { prices = given; }, prices);
-  prices[1] = 42;
-  print_result_or_refusal(client, [] { return prices.size(); });
-
-  fees = {1};
-  client.set_up([](const auto& given) { fees = given, std::fflush(stdout); }, std::list(fees));
-  print_result_or_refusal(client, [] { return fees.front(); });
-  fees.front() = 2;
-  print_result_or_refusal(client, [] { return fees.front(); });
-
-  rebate = std::make_shared<long>(3);
-  client.set_up([](const auto& given) { rebate = given; }, rebate);
-  print_result_or_refusal(client, [] { return *rebate; });
-  *rebate = 4;
-  print_result_or_refusal(client, [] { return *rebate; });
-}
-
-// The variables get their initial values back.
-void reset_after_set_up(const Client& client) {
-  const auto print_sum = [&] { print_result_or_refusal(client, [] { return offset + std::ssize(results); }); };
-  offset = 20;
-  results = {1, 2, 3};
-  client.set_up([](long number, const std::vector<long>& all) { offset = number, results = all; }, 20L, results);
-  print_sum();
-  offset = 0;
-  results = std::vector<long>();
-  print_sum();
-}
-
-// As the manual advises, main() calls the function of the set-up too.
-void loaded_by_both(const Client& client) {
-  const auto load = [](const std::string& path) { std::ifstream(path) >> prices[1]; };
-  for (const std::string path : {"5", "6"}) {
-    std::ofstream(path) << path;
-    client.set_up(load, path);
-    load(path);
-    print_result_or_refusal(client, [] { return prices.at(1); });
-  }
-}
-
-void with_set_ups(const Client& client, const std::string& name) {
-  if (name == "set_up_of_one_member") {
-    configuration.size = 100;
-    client.set_up([] { configuration.is_ready = true; });
-    std::cout << client.submit([] { return configuration.size + (configuration.is_ready ? 1 : 0); }).get();
-  } else if (name == "set_up_that_reads_a_pointer") {
-    text = std::getenv("PATH");
-    client.set_up([] { offset = text != nullptr ? text[0] : 0; });
-    std::cout << client.submit(shift, 0L).get();
-  } else if (name == "set_up_that_opens_the_output") {
-    output.open("out.txt");
-    client.set_up([] { output.open("out.txt"); });
-    client.submit([] { output << 1 << std::endl; }).get();
-  }
 }
 
 void surroundings(const Client& client) {
@@ -367,6 +234,9 @@ void number_for_an_embedded_worker(const Client& client) {
   const auto read = [&] { return client.with({.worker = "unprepared"}).submit([] { return offset; }).get(); };
   std::cout << read() << ' ';
   offset = 3;
+  client.with({.worker = "unprepared"}).submit([](long sent) { offset = sent; }, offset).get();
+  std::cout << read() << ' ';
+  offset = 4;
   read();
 }
 
@@ -395,6 +265,7 @@ void struct_for_an_embedded_worker(const Client& client) {
   const auto process = embed(client, "unprepared");
   configuration.size = 100;
   print_call_on_all(client, [] { configuration.is_ready = true; });
+  print_call_on_all(client, [] { configuration.is_ready = std::time(nullptr) > 0; });
   for (const long size : {1, 2}) {
     configuration.size = size;
     print_call_on_all(
@@ -414,14 +285,7 @@ void run(const std::string& name) {
   if (name == "sweep_without_waits") sweep_without_waits(client);
   if (name.starts_with("series")) series(client, name == "series_and_wait");
   if (name == "scratch") print(client.gather(client.map(with_scratch, up_to(5))));
-  if (name == "set_up_and_main") set_up_and_main(client);
-  if (name == "advice") advice(client);
-  if (name == "changed_after_set_up") changed_after_set_up(client);
-  if (name == "set_up_with_an_effect") set_up_with_an_effect(client);
-  if (name == "other_values_after_set_up") other_values_after_set_up(client);
-  if (name == "reset_after_set_up") reset_after_set_up(client);
-  if (name == "loaded_by_both") loaded_by_both(client);
-  with_set_ups(client, name);
+  run_scene_with_set_ups(client, name);
   if (name == "held_mutex") {
     const std::lock_guard held(mutex);
     std::cout << client

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""scenes_test.py PROGRAM [NAME...] runs the programs of scenes.cpp, and compares their status and output.
+"""scenes_test.py PROGRAM [NAME...] runs the programs of scenes.cpp and set_up_scenes.cpp, and compares their status and output.
 
 With -NAME, it runs all programs but that one.
 """
@@ -23,8 +23,10 @@ SCENES = {
     "changed_after_set_up": "3: 42 .*'prices', which the program has changed after set_up.* 43 .*has cleared .*'prices'.*",
     "set_up_with_an_effect": "0: .*'prices', which the program has changed after set_up.*\n0\n.*changed after set_up.*",
     "other_values_after_set_up": "0: .*'prices', which the program has changed after set_up.*\n1\n.*'fees'.*\n3\n.*'rebate'.*",
-    "reset_after_set_up": "0: 23\n0",
-    "loaded_by_both": "0: 5\n6",
+    "reset_after_set_up": "0: 123\n0",
+    "loaded_by_both": "0: 10\n12",
+    "read_by_a_later_set_up": "3: 42\n.*'prices', which the program has changed after set_up.*\n.*changed after set_up.*",
+    "pointer_that_was_null": "0: 3+0+3+",
     "set_up_of_one_member": "0: 101",
     "set_up_that_reads_a_pointer": "3: .*the global variable 'text'.*",
     "set_up_that_opens_the_output": "3: .*the workers would overwrite each other's lines.*",
@@ -34,9 +36,9 @@ SCENES = {
     "surroundings_of_elements": "0: 0 0 0 0 0",
     "embedded_workers": "0: 42(\n.*has changed the global variable 'prices', but this worker is a part of another process.*){2}",
     "changes_with_an_embedded_worker": "0: 0\n.*another process.*\n42\n.*another process.*\n43\n.*another process.*",
-    "number_for_an_embedded_worker": "3: 2 .*'offset', but this worker is a part of another process.*",
+    "number_for_an_embedded_worker": "3: 2 3 .*'offset', but this worker is a part of another process.*",
     "map_that_an_embedded_worker_lacks": "0: .*the global variable 'prices'.*\n.*'prices', but this worker is a part of another process.*",
-    "struct_for_an_embedded_worker": "0: .*'configuration', but this worker is a part of another process.*\ndone\n1\ndone\n2",
+    "struct_for_an_embedded_worker": "0: (.*'configuration', but this worker is a part of another process.*\n){2}done\n1\ndone\n2",
     "missing_folder": "3: .*lacks the program's working directory '.*/gone'.*",
     "reduction": "0: 4950 9900 14850",
     "code_in_arguments": "0: 3 8 12",

@@ -238,7 +238,7 @@ class Client {
     const detail::CallSpec call = detail::call_of<F, detail::ArgumentOf<detail::WithoutBroadcast<Args>>...>(function);
     detail::CallArguments arguments(call.input);
     (arguments.add(static_cast<const detail::WithoutBroadcast<Args>&>(args)), ...);
-    add_set_up(call, std::move(arguments), addresses_of(args...));
+    add_set_up(call, std::move(arguments), extents_of(args...));
   }
 
   // Opens the file for the results of saved() functions, or creates it. Only one program can use it at a time. It needs
@@ -395,7 +395,7 @@ class Client {
       const detail::CallSpec call = detail::call_of<F, detail::ArgumentOf<Args>...>(function);
       detail::CallArguments arguments(call.input);
       (arguments.add(args), ...);
-      const auto repeated = repeat_later(workers, call, std::move(arguments), addresses_of(args...));
+      const auto repeated = repeat_later(workers, call, std::move(arguments), extents_of(args...));
       auto futures = run_on(workers, function, args...);
       for (const auto& [name, future] : futures) note_task_of(repeated, future.cell_pointer());
       return futures;
@@ -515,20 +515,21 @@ class Client {
   using Names = detail::Done<std::vector<std::string>>;
   void start_asking_for_names(Names names) const;
   client::Driver& driver() const;
-  // The addresses of the arguments tell which global variables a set-up sends.
-  using Addresses = std::vector<std::uintptr_t>;
+  // The address and the size of each argument tell which global variables a set-up sends.
+  using Extents = std::vector<std::pair<std::uintptr_t, std::size_t>>;
   template <class... Args>
-  static Addresses addresses_of(const Args&... args) {
-    return {reinterpret_cast<std::uintptr_t>(std::addressof(args))...};
+  static Extents extents_of(const Args&... args) {
+    return {std::pair(reinterpret_cast<std::uintptr_t>(std::addressof(args)),
+                      sizeof(std::conditional_t<std::is_function_v<Args>, char, Args>))...};
   }
-  void add_set_up(const detail::CallSpec& call, detail::CallArguments arguments, const Addresses& addresses) const;
+  void add_set_up(const detail::CallSpec& call, detail::CallArguments arguments, const Extents& extents) const;
   using OpenResults = std::shared_ptr<detail::ResultStore> (*)(const std::string&, const PersistOptions&);
   void save_results_in(OpenResults open, const std::string& path, const PersistOptions& options) const;
   std::vector<WorkerInfo> workers_for_all() const;
   // Returns null if no later process can repeat the call.
   std::shared_ptr<client::RepeatedCall> repeat_later(const std::vector<WorkerInfo>& workers,
                                                      const detail::CallSpec& call, detail::CallArguments arguments,
-                                                     const Addresses& addresses) const;
+                                                     const Extents& extents) const;
   static void note_task_of(const std::shared_ptr<client::RepeatedCall>& call, detail::CellPtr task);
   static std::vector<std::string> usable_workers(const std::vector<WorkerInfo>& workers);
   using Got = detail::Done<std::string>;  // the encoded value
