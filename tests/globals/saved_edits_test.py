@@ -26,3 +26,5 @@ with tempfile.TemporaryDirectory() as folder:
     assert tasks_of(unrelated) == (0 if platform.machine() == "x86_64" else 8)
     assert [tasks_of(program) for program in changed] == [8] * len(changed)
     assert [tasks_of(original, temperature=2), tasks_of(original, offset=2), tasks_of(original)] == [8, 8, 0]
+    reset = subprocess.run([original, "1", "0", "reset"], cwd=folder, capture_output=True, text=True, check=True)
+    assert reset.stdout.split() == ["7", "5", "0"], reset.stdout
