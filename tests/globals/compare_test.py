@@ -8,10 +8,12 @@ A `spilling` program keeps each pointer on the stack before it follows it, as cl
 
 import concurrent.futures
 import os
+import pathlib
 import subprocess
 import sys
 import tempfile
 
+ADDR_NO_RANDOMIZE = 0x40000
 RIGHT = """number array large_array struct string vector large_vector nested array_of_strings mixed_struct pointer unique_pointer
     environment singleton first_value library other_thread like_addresses vector_like_addresses constant_tables lazy_values
     bookkeeping unused_pointer logs seeded_twister seeded_small_engine own_twister own_static_twister
@@ -29,6 +31,7 @@ EITHER = {
     "fixed": ["function", "callback", "chosen_struct"],
     "sanitized": ["like_addresses"],  # All processes have their heap at the same address.
     "spilling": ["pointer", "lazy_values", "two_pointers"],  # The code does not prove that these words are pointers.
+    "without_randomisation": ["mixed_struct", "unused_pointer"],  # All processes have the same addresses.
     # That sanitizer hides the construction of static variables, and its calls hide how a small generator changes.
     "thread_sanitized": ["constant_tables", "static_twister", "small_engine", "own_generator"],
 }
@@ -57,6 +60,9 @@ def problem_of(program, kinds, case, *remedy):
 
 
 def main(program, *kinds):
+    # tests/sanitizers.sh turns the randomisation of addresses off on some kernels.
+    if int(pathlib.Path("/proc/self/personality").read_text(), 16) & ADDR_NO_RANDOMIZE:
+        kinds += ("without_randomisation",)
     runs = [(case,) for case in [*RIGHT, *REFUSED]] + [(case, "set_up") for case in HAVE_REMEDY]
     if "stripped" in kinds:
         runs = [(case,) for case in [*RIGHT_IF_STRIPPED, "array", "map", "pointer", "like_addresses"]]

@@ -21,6 +21,12 @@
 
 using penstock::Client;
 
+// It has external linkage, so that the optimiser cannot split it into two variables.
+struct Configuration {
+  long size = 0;
+  bool is_ready = false;
+} configuration;
+
 namespace {
 
 long factor = 1;
@@ -30,10 +36,6 @@ std::vector<long> results;
 std::map<int, long> prices;
 long table[4];
 std::mutex mutex;
-struct {
-  long size = 0;
-  bool is_ready = false;
-} configuration;
 std::ofstream report(std::getenv("REPORT") != nullptr ? std::getenv("REPORT") : "");
 
 long scale(long x) { return x * factor; }
