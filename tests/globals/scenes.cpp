@@ -232,11 +232,11 @@ void changes_with_an_embedded_worker(const Client& client) {
 
 void number_for_an_embedded_worker(const Client& client) {
   const auto process = embed(client, "unprepared");
-  for (const auto& [worker, done] : client.run_on_all([](long sent) { offset = sent; }, offset = 2)) done.get();
+  const auto assign = [](long sent) { offset = sent; };
+  for (const auto& [worker, done] : client.run_on_all(assign, offset = 2)) done.get();
   const auto read = [&] { return client.with({.worker = "unprepared"}).submit([] { return offset; }).get(); };
   std::cout << read() << ' ';
-  offset = 3;
-  client.with({.worker = "unprepared"}).submit([](long sent) { offset = sent; }, offset).get();
+  for (const auto& [worker, done] : client.run_on(client.list_workers(), assign, offset = 3)) done.get();
   std::cout << read() << ' ';
   offset = 4;
   read();

@@ -104,18 +104,21 @@ void set_up_with_an_effect(const Client& client) {
   print_price();
 }
 
-// The program sends an empty map, a list and a pointer, and changes each of them afterwards.
-void other_values_after_set_up(const Client& client) {
+void empty_map_after_set_up(const Client& client) {
   client.set_up([](const auto& given) { prices = given; }, prices);
   prices[1] = 42;
   print_result_or_refusal(client, [] { return prices.contains(1); });
+}
 
+void list_after_set_up(const Client& client) {
   fees = {1};
   client.set_up([](const auto& given) { fees = given, std::fflush(stdout); }, std::list(fees));
   print_result_or_refusal(client, [] { return fees.front(); });
   fees.front() = 2;
   print_result_or_refusal(client, [] { return fees.front(); });
+}
 
+void shared_pointer_after_set_up(const Client& client) {
   rebate = std::make_shared<long>(3);
   client.set_up([](const auto& given) { rebate = given; }, rebate);
   const std::shared_ptr<long> copy = rebate;
@@ -193,7 +196,9 @@ void run_scene_with_set_ups(const Client& client, const std::string& name) {
   if (name == "advice") advice(client);
   if (name == "changed_after_set_up") changed_after_set_up(client);
   if (name == "set_up_with_an_effect") set_up_with_an_effect(client);
-  if (name == "other_values_after_set_up") other_values_after_set_up(client);
+  if (name == "empty_map_after_set_up") empty_map_after_set_up(client);
+  if (name == "list_after_set_up") list_after_set_up(client);
+  if (name == "shared_pointer_after_set_up") shared_pointer_after_set_up(client);
   if (name == "reset_after_set_up") reset_after_set_up(client);
   if (name == "loaded_by_both") loaded_by_both(client);
   if (name == "read_by_a_later_set_up") read_by_a_later_set_up(client);
